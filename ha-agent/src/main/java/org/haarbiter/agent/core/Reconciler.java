@@ -416,7 +416,8 @@ final class Reconciler {
         return !server.rebuilding()
                 || server.problems().stream()
                         .limit(1)
-                        .anyMatch(problem -> problem.code() == ProblemCode.REBUILD_REQUIRED);
+                        .anyMatch(problem -> problem.code() == ProblemCode.REBUILD_REQUIRED
+                                || problem.code() == ProblemCode.TRUNCATION_UNVERIFIED);
     }
 
     /**

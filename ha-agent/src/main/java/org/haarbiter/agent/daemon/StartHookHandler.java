@@ -72,7 +72,7 @@ final class StartHookHandler {
             latestGoal = null;
             waitingSinceNanos = null;
             if (goal != null && report.state() == ServerState.RUNNING && isChangeDue(report, goal)) {
-                execute(() -> apply(goal.stamp()));
+                execute(() -> apply(goal));
             } else {
                 busy.set(false);
             }
@@ -89,7 +89,7 @@ final class StartHookHandler {
         }
         // Without acks, every transaction in the log is committed at once.
         boolean armed = primary && goal.requiredAcks() > 0;
-        String key = (armed ? goal.epoch() : DISARMED) + " " + report.instance();
+        String key = (armed ? goal.epoch() : DISARMED) + " " + goal.role() + " " + report.instance();
         if (!key.equals(desired)) {
             desired = key;
             applied = false;
@@ -98,12 +98,12 @@ final class StartHookHandler {
         return !applied && ticker.nanos() - dueNanos >= 0;
     }
 
-    private void apply(EpochStamp stamp) {
+    private void apply(Goal goal) {
         try {
             if (desired.startsWith(DISARMED)) {
-                truncator.disarm();
+                truncator.disarm(goal.role() != TargetRole.OBSERVE);
             } else {
-                truncator.arm(stamp);
+                truncator.arm(goal.stamp());
             }
             applied = true;
             lastFailure = "";
@@ -140,6 +140,10 @@ final class StartHookHandler {
                 && goal.epoch() > crashed.epoch()
                 && !goal.stamp().primary().isEmpty()
                 && !goal.stamp().primary().equals(member);
+        if (goal != null && goal.keepsLog()) {
+            throw new EngineException(
+                    "the member is out of service, automation is paused, or the failover was not proved lossless");
+        }
         String position = goal == null ? null : goal.primaryPosition();
         if (replaced && position != null) {
             return truncator.truncate(position);

@@ -11,8 +11,13 @@ public interface LogTruncator {
     /** Makes the start hook wait if the running server process crashes as the primary of this decision. */
     void arm(EpochStamp stamp) throws EngineException;
 
-    /** Reverses {@link #arm}, and forgets a verified truncation. For a server that has a role in its group again, or is released. */
-    void disarm() throws EngineException;
+    /**
+     * Reverses {@link #arm}, and forgets a verified truncation.
+     *
+     * @param inSync true if the server has a role in its group again; false if it is released. A failed truncation is then remembered,
+     *     because a later rebuild must know which transactions are already saved
+     */
+    void disarm(boolean inSync) throws EngineException;
 
     /** The group ID and epoch of the last {@link #arm} if the start hook is waiting; otherwise null. */
     @Nullable

@@ -38,8 +38,8 @@ class StartHookHandlerTest {
                 }
 
                 @Override
-                public void disarm() {
-                    calls.add("disarm");
+                public void disarm(boolean inSync) {
+                    calls.add(inSync ? "disarm" : "release");
                 }
 
                 @Override
@@ -101,7 +101,9 @@ class StartHookHandlerTest {
         run(ServerState.RUNNING, goal(TargetRole.FENCED, 7, 4, "db2", null, 0), true);
         assertThat(calls).containsExactly("disarm", "arm");
         run(ServerState.RUNNING, Goal.ofRelease(1, 4, null), true);
-        assertThat(calls).containsExactly("disarm", "arm", "disarm");
+        assertThat(calls).containsExactly("disarm", "arm", "release");
+        run(ServerState.RUNNING, goal(TargetRole.REPLICA, 7, 5, "db2", null, 0), true);
+        assertThat(calls).containsExactly("disarm", "arm", "release", "disarm");
     }
 
     @Test
@@ -114,6 +116,12 @@ class StartHookHandlerTest {
         dataInUse = false;
         run(ServerState.DEAD, goal(TargetRole.FENCED, 7, 4, "db2", "p", 0), true);
         assertThat(calls).containsExactly("truncate to p", "start");
+    }
+
+    @Test
+    void startsAtOnceIfLeaderForbidsTruncation() {
+        run(ServerState.DEAD, goal(TargetRole.FENCED, 7, 4, "db2", null, 0).keepingLog(), true);
+        assertThat(calls).containsExactly("start");
     }
 
     @ParameterizedTest

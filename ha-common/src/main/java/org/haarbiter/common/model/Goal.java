@@ -24,7 +24,8 @@ import org.jspecify.annotations.Nullable;
  * @param sendsAcks true if a replica acknowledges what it receives
  * @param primaryPosition the primary's last reported position; null if unknown. A replica that lost acknowledged
  *     transactions in a restart is complete again once it covers this position. A {@link TargetRole#FENCED} MySQL
- *     member whose server is down gets it once the primary is writable, to truncate its binary log
+ *     member whose server is down gets it once the primary is writable, to truncate its binary log. For
+ *     {@link TargetRole#REBUILT} it omits GTIDs that the member may have for other transactions, until its data is replaced
  * @param peers the agents to keep links to. For a primary, the members that may extend its lease when no master does.
  *     For a replica, the primary if its host is to be probed
  * @param reason an explanation for the operator
@@ -33,6 +34,7 @@ import org.jspecify.annotations.Nullable;
  * @param task the work on the server's settings; null unless an adoption or a release is planned or in progress
  * @param released true if the agent must stop enforcing its role and forget the adoption; only with {@link TargetRole#OBSERVE}
  * @param rebuildMibPerSecond the bandwidth limit of a {@link TargetRole#REBUILT} member's transfer, in MiB/s; 0 for none
+ * @param keepsLog true if a {@link TargetRole#FENCED} MySQL member must not truncate its binary log, so that its start need not wait
  */
 public record Goal(
         long term,
@@ -50,7 +52,8 @@ public record Goal(
         EpochStamp stamp,
         @Nullable PreparationTask task,
         boolean released,
-        int rebuildMibPerSecond) {
+        int rebuildMibPerSecond,
+        boolean keepsLog) {
 
     /** Copies the members. */
     public Goal {
@@ -86,7 +89,8 @@ public record Goal(
                 EpochStamp.NONE,
                 null,
                 false,
-                0);
+                0,
+                false);
     }
 
     /** A copy with these other members. */
@@ -107,7 +111,8 @@ public record Goal(
                 stamp,
                 task,
                 released,
-                rebuildMibPerSecond);
+                rebuildMibPerSecond,
+                keepsLog);
     }
 
     /** A copy with this stamp. */
@@ -128,7 +133,8 @@ public record Goal(
                 newStamp,
                 task,
                 released,
-                rebuildMibPerSecond);
+                rebuildMibPerSecond,
+                keepsLog);
     }
 
     /** A copy with this primary position. */
@@ -149,7 +155,8 @@ public record Goal(
                 stamp,
                 task,
                 released,
-                rebuildMibPerSecond);
+                rebuildMibPerSecond,
+                keepsLog);
     }
 
     /** True if the two differ at most in the primary's position. */
@@ -168,7 +175,8 @@ public record Goal(
                 && stamp.equals(other.stamp)
                 && Objects.equals(task, other.task)
                 && released == other.released
-                && rebuildMibPerSecond == other.rebuildMibPerSecond;
+                && rebuildMibPerSecond == other.rebuildMibPerSecond
+                && keepsLog == other.keepsLog;
     }
 
     /**
@@ -197,7 +205,8 @@ public record Goal(
                 stamp,
                 newTask,
                 released,
-                rebuildMibPerSecond);
+                rebuildMibPerSecond,
+                keepsLog);
     }
 
     /** A copy with this target position. */
@@ -218,7 +227,8 @@ public record Goal(
                 stamp,
                 task,
                 released,
-                rebuildMibPerSecond);
+                rebuildMibPerSecond,
+                keepsLog);
     }
 
     /** A copy with this {@link #rebuildMibPerSecond}. */
@@ -239,7 +249,30 @@ public record Goal(
                 stamp,
                 task,
                 released,
-                mibPerSecond);
+                mibPerSecond,
+                keepsLog);
+    }
+
+    /** A copy with {@link #keepsLog} set. */
+    public Goal keepingLog() {
+        return new Goal(
+                term,
+                epoch,
+                role,
+                source,
+                targetPosition,
+                leaseMillis,
+                requiredAcks,
+                sendsAcks,
+                primaryPosition,
+                peers,
+                reason,
+                otherMembers,
+                stamp,
+                task,
+                released,
+                rebuildMibPerSecond,
+                true);
     }
 
     /** The goal of a member whose group was released at this epoch. */
@@ -260,6 +293,7 @@ public record Goal(
                 EpochStamp.NONE,
                 task,
                 true,
-                0);
+                0,
+                false);
     }
 }

@@ -113,7 +113,9 @@ public record MemberReport(
         }
 
         private String remedyCommand(ProblemCode code) {
-            return code == ProblemCode.REBUILD_REQUIRED || code == ProblemCode.REBUILD_INCOMPLETE
+            return code == ProblemCode.REBUILD_REQUIRED
+                            || code == ProblemCode.REBUILD_INCOMPLETE
+                            || code == ProblemCode.TRUNCATION_UNVERIFIED
                     ? "rebuild " + group + " " + member
                     : "";
         }

@@ -17,6 +17,7 @@ public enum ProblemCode {
     ACCOUNT_BYPASSES_FENCE,
     REBUILD_IN_PROGRESS,
     REBUILD_INCOMPLETE,
+    TRUNCATION_UNVERIFIED,
     CONNECTION_NOT_SECURE,
 
     // The agent and its host

@@ -384,7 +384,8 @@ public final class MessageDecoder {
                 stamp("goal.stamp", message.getStamp()),
                 message.hasTask() ? task(message.getTask()) : null,
                 message.getReleased(),
-                (int) nonNegative("goal.rebuild_mib_per_second", message.getRebuildMibPerSecond()));
+                (int) nonNegative("goal.rebuild_mib_per_second", message.getRebuildMibPerSecond()),
+                message.getKeepsLog());
     }
 
     /**

@@ -398,6 +398,7 @@ public final class MessageEncoder {
                 .forEach((member, address) -> message.addOtherMembers(
                         NodeAddressMessage.newBuilder().setName(member).setAddress(encode(address))));
         message.setReleased(goal.released());
+        message.setKeepsLog(goal.keepsLog());
         message.setRebuildMibPerSecond(goal.rebuildMibPerSecond());
         if (goal.primaryPosition() != null) {
             message.setPrimaryPosition(goal.primaryPosition());

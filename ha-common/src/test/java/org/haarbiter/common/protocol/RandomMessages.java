@@ -173,7 +173,8 @@ public final class RandomMessages {
                 stamp(),
                 random.nextBoolean() ? null : task(),
                 random.nextBoolean(),
-                random.nextInt(1_000));
+                random.nextInt(1_000),
+                random.nextBoolean());
     }
 
     private EpochStamp stamp() {

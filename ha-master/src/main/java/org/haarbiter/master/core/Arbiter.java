@@ -574,7 +574,7 @@ public final class Arbiter {
         GroupTracker tracker = trackers.get(group);
         return tracker == null || !isLeader() || state.isOwnedElsewhere(group)
                 ? null
-                : errorIsolation.runIsolated(group, () -> tracker.advisoryGoal(member, term()));
+                : errorIsolation.runIsolated(group, () -> tracker.advisoryGoal(state, member, term()));
     }
 
     /** As {@link #goal}, for a member whose group has been quiet since the member got its last goal. */

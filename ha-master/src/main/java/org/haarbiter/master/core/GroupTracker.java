@@ -627,7 +627,7 @@ final class GroupTracker {
             return null;
         }
         Group group = adopted;
-        Goal goal = GoalPlanner.goalFor(group, lastReport, reports(), history(), term, timeouts);
+        Goal goal = GoalPlanner.goalFor(state, group, lastReport, reports(), history(), term, timeouts);
         return group != null && isLogUnconfirmed()
                 ? LogRecovery.restrict(goal, group, lastReport, epochs)
                 : TransitionRules.adjust(goal, state, lastReport.report(), reports, preview);
@@ -635,9 +635,11 @@ final class GroupTracker {
 
     /** See {@link GoalPlanner#advisoryGoal}. */
     @Nullable
-    Goal advisoryGoal(String member, long term) {
+    Goal advisoryGoal(ClusterState state, String member, long term) {
         Group group = adopted;
-        return group == null || isLogUnconfirmed() ? null : GoalPlanner.advisoryGoal(group, member, reports(), term);
+        return group == null || isLogUnconfirmed()
+                ? null
+                : GoalPlanner.advisoryGoal(state, group, member, reports(), term);
     }
 
     /** See {@link GoalPlanner#refresh}. */

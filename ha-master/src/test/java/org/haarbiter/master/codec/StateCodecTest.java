@@ -121,7 +121,7 @@ class StateCodecTest {
                         1),
                 new SwitchEntries.SwitchCompleted("g", 1, details, 2),
                 new DnsEntries.DnsPublished("g", 1, details, 3),
-                new MemberEntries.MemberJoined("g", 1, member("c", 3), "covered", 4),
+                new MemberEntries.MemberJoined("g", 1, member("c", 3), "covered", "saved", 4),
                 new PolicyEntries.UnmanagedAcksChanged("g", 1, "10.0.0.9", "it acknowledges", 5),
                 new PolicyEntries.RequiredAcksChanged("g", 1, 2, "said so", 5),
                 new PolicyEntries.Degraded("g", 1, "no replica is left", 5),
@@ -233,7 +233,7 @@ class StateCodecTest {
                         6),
                 new MemberEntries.MemberRemoved(
                         "g", 1, "c", "3e11fa47-71ca-11e1-9e33-c80aa9429562:1-9", "me", "its host is gone", 6),
-                new MemberEntries.MemberJoined("g", 1, member("c", 3), "again", 6),
+                new MemberEntries.MemberJoined("g", 1, member("c", 3), "again", "", 6),
                 new MemberEntries.MemberOutOfSync("g", 1, "c", "dead", 6),
                 new MemberEntries.RebuildStarted(
                         "g",

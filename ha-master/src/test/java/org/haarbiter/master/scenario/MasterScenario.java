@@ -553,7 +553,8 @@ final class MasterScenario {
         return goal == null
                 ? "none"
                 : goal.role().name().toLowerCase(Locale.ROOT) + ", primary position "
-                        + Objects.requireNonNullElse(goal.primaryPosition(), "unknown");
+                        + Objects.requireNonNullElse(goal.primaryPosition(), "unknown")
+                        + (goal.keepsLog() ? ", keeps its log" : "");
     }
 
     private void applyGoal(String name) {

@@ -94,7 +94,7 @@ public final class RebuildMarker {
         }
         if (hasOwnData()) {
             return Problem.warning(
-                    ProblemCode.REBUILD_REQUIRED,
+                    ProblemCode.TRUNCATION_UNVERIFIED,
                     "The truncation of the server's binary log cannot be verified, because the server was started with"
                             + " innodb_force_recovery or the agent's record is damaged (recorded in " + file + ").",
                     "Replace its data with hactl rebuild.");

@@ -739,6 +739,7 @@ public final class MysqlEngine extends SqlEngine {
     void replaceData(HostPort donor, int maxMibPerSecond, ProgressListener progress, long deadline)
             throws EngineException {
         new MysqlClone(rebuilds, new CloneReplicationControl(), donor, maxMibPerSecond, progress, deadline).run();
+        truncator.onRebuilt();
     }
 
     private final class CloneReplicationControl implements MysqlClone.ReplicationControl {

@@ -188,7 +188,7 @@ public record SwitchPlan(
                         snapshot.timestampMillis()),
                 new SwitchEntries.SwitchCompleted(group.name(), epoch, noDetails, snapshot.timestampMillis())));
         if (SwitchoverInitiator.isPrimaryHealthy(snapshot, group)) {
-            entries.add(new MemberEntries.MemberJoined(
+            entries.add(MemberEntries.MemberJoined.of(
                     group.name(), epoch, group.primaryMember(), ACTOR, snapshot.timestampMillis()));
         }
         ClusterState next = state;

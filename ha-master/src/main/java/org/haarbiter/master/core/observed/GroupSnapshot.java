@@ -131,12 +131,7 @@ public record GroupSnapshot(
 
     /** The pause that stops all automatic action on the group; null if there is none. */
     public @Nullable Pause pause() {
-        Group current = adopted();
-        if (current.maintenance().pause() != null) {
-            return current.maintenance().pause();
-        }
-        SiteState site = state.sites().get(current.primaryMember().site());
-        return site != null && site.pause() != null ? site.pause() : state.fleetPause();
+        return state.pauseOf(adopted());
     }
 
     /** The scope of {@link #pause}, as an argument for hactl. */

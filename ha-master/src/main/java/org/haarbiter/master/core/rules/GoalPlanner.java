@@ -22,6 +22,7 @@ import org.haarbiter.master.core.observed.QuorumLossPolicy;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.observed.Timeouts;
 import org.haarbiter.master.core.state.AutoRebuild;
+import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
@@ -38,6 +39,9 @@ public final class GoalPlanner {
      */
     private static final int MAX_LAG_MILLIS = 2_000;
 
+    private static final String OUT_OF_SYNC_REASON =
+            "it is out of sync until it is verified to have no errant transactions";
+
     private GoalPlanner() {}
 
     /**
@@ -49,6 +53,7 @@ public final class GoalPlanner {
      * @param history the positions that the group's primaries have reported
      */
     public static Goal goalFor(
+            ClusterState state,
             @Nullable Group group,
             ReceivedReport lastReport,
             Map<String, ReceivedReport> reports,
@@ -56,6 +61,11 @@ public final class GoalPlanner {
             long term,
             Timeouts timeouts) {
         Goal goal = baseGoal(group, lastReport, reports, history, term, timeouts);
+        if (group != null
+                && goal.role() == TargetRole.FENCED
+                && lastReport.report().state() == ServerState.DEAD) {
+            goal = withTruncation(goal, state, group, lastReport.report().member(), reports);
+        }
         return group == null
                 ? goal
                 : goal.withOtherMembers(serversToCheck(group, lastReport, reports, timeouts))
@@ -185,7 +195,7 @@ public final class GoalPlanner {
             return fencedGoal(term, group, fenceOverride.describe());
         }
         if (member.status() == MembershipStatus.OUT_OF_SYNC) {
-            return outOfSyncGoal(term, group, lastReport.report().state() == ServerState.DEAD ? primary : null);
+            return fencedGoal(term, group, OUT_OF_SYNC_REASON);
         }
         Phase.CatchUp catchUp = group.phase() instanceof Phase.Sealing sealing ? sealing.catchUp() : null;
         Member catchUpSource =
@@ -523,22 +533,40 @@ public final class GoalPlanner {
      * before its server starts.
      */
     public static @Nullable Goal advisoryGoal(
-            Group group, String memberName, Map<String, ReceivedReport> reports, long term) {
-        Member member = group.members().get(memberName);
-        return member != null
-                        && member.status() == MembershipStatus.OUT_OF_SYNC
-                        && group.positionKind() == PositionKind.MYSQL_GTID
-                ? outOfSyncGoal(term, group, reports.get(group.primary())).withStamp(group.stamp())
+            ClusterState state, Group group, String memberName, Map<String, ReceivedReport> reports, long term) {
+        return isOutOfSyncMysql(group, memberName)
+                ? withTruncation(fencedGoal(term, group, OUT_OF_SYNC_REASON), state, group, memberName, reports)
+                        .withStamp(group.stamp())
                 : null;
     }
 
-    /** Given the primary's report, the goal has the position to which a crashed MySQL primary truncates its binary log. */
-    private static Goal outOfSyncGoal(long term, Group group, @Nullable ReceivedReport primary) {
-        Goal goal = fencedGoal(term, group, "it is out of sync until it is verified to have no errant transactions");
+    private static boolean isOutOfSyncMysql(Group group, String memberName) {
+        Member member = group.members().get(memberName);
+        return member != null
+                && member.status() == MembershipStatus.OUT_OF_SYNC
+                && group.positionKind() == PositionKind.MYSQL_GTID;
+    }
+
+    /**
+     * Tells a fenced member whose server is down to which position it truncates its binary log, or that it keeps the log. With neither, its
+     * start waits.
+     */
+    private static Goal withTruncation(
+            Goal goal, ClusterState state, Group group, String memberName, Map<String, ReceivedReport> reports) {
+        if (!isOutOfSyncMysql(group, memberName)) {
+            return goal;
+        }
+        // Without a lossless proof the tail may be acknowledged, even if a power loss has left it only prepared.
+        if (group.history().writerHistory().unproved().contains(memberName)
+                || group.isOutOfService(memberName)
+                || state.pauseOf(group) != null
+                || state.site(group.member(memberName).site()).pause() != null) {
+            return goal.keepingLog();
+        }
         // Until the candidate is writable, it may still receive transactions, and the old primary may be selected
         // again.
+        ReceivedReport primary = reports.get(group.primary());
         return primary != null
-                        && group.positionKind() == PositionKind.MYSQL_GTID
                         && primary.report().writableEpoch() == group.epoch()
                         && !primary.report().rebuilding()
                         && !primary.lostAppliedTransactions()

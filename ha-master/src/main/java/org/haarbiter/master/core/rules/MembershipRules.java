@@ -291,6 +291,7 @@ final class MembershipRules {
                             "its position is part of the primary's history: "
                                     + lastReport.received().abbreviated()
                                     + (report.errantTransactions().isEmpty() ? "" : "; " + report.errantTransactions()),
+                            report.errantTransactions(),
                             snapshot.timestampMillis()),
                     report.member() + " joins");
         }
@@ -336,7 +337,7 @@ final class MembershipRules {
             }
             String cause = "its settings " + (replica.electable() ? "forbid" : "allow") + " its promotion now";
             return new Fire(
-                    new MemberJoined(
+                    MemberJoined.of(
                             group.name(),
                             group.epoch(),
                             new Member(

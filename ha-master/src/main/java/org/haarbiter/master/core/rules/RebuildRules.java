@@ -146,11 +146,13 @@ public final class RebuildRules {
             // An earlier attempt has saved its errant transactions and erased its data.
             return null;
         }
-        if (report.rebuilding()) {
+        boolean unverifiedTruncation = find(report, ProblemCode.TRUNCATION_UNVERIFIED) != null;
+        if (report.rebuilding() && !unverifiedTruncation) {
             return member.autoRebuild() == null ? "its position does not identify its data" : null;
         }
-        boolean mayHaveMore =
-                !lastReport.errantRelativeTo(primary, group).isEmpty() || lastReport.lostAppliedTransactions();
+        boolean mayHaveMore = unverifiedTruncation
+                || !lastReport.errantRelativeTo(primary, group).isEmpty()
+                || lastReport.lostAppliedTransactions();
         return mayHaveMore && group.history().writerHistory().unproved().contains(member.name())
                 ? "it may have the only copy of acknowledged writes, because the group left it behind without a lossless proof"
                 : null;
@@ -219,6 +221,7 @@ public final class RebuildRules {
         // A server with incomplete data cannot be sealed.
         boolean isFinal = report.rebuilding()
                 ? find(report, ProblemCode.REBUILD_INCOMPLETE) != null
+                        || find(report, ProblemCode.TRUNCATION_UNVERIFIED) != null
                 : lastReport.isFenced(group.epoch()) && report.sealedEpoch() == group.epoch();
         // Transactions of the primary look errant until they are acknowledged and it has reported them.
         long settledNanos =

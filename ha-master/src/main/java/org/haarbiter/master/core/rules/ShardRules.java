@@ -474,7 +474,7 @@ public final class ShardRules {
                 Member member = Member.of(report, MembershipStatus.IN_SYNC)
                         .withAddress(logged == null ? report.address() : logged.address());
                 return new Fire(
-                        new MemberEntries.MemberJoined(
+                        MemberEntries.MemberJoined.of(
                                 group.name(),
                                 group.epoch(),
                                 member,

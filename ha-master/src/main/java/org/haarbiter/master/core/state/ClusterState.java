@@ -411,6 +411,15 @@ public record ClusterState(
         return sites.getOrDefault(name, SiteState.DEFAULT);
     }
 
+    /** The pause of this group, of its primary's site or of the fleet; null if there is none. */
+    public @Nullable Pause pauseOf(Group group) {
+        if (group.maintenance().pause() != null) {
+            return group.maintenance().pause();
+        }
+        SiteState site = sites().get(group.primaryMember().site());
+        return site != null && site.pause() != null ? site.pause() : fleetPause();
+    }
+
     ClusterState withSite(String name, SiteState site, AuditEvent event) {
         TreeMap<String, SiteState> changed = new TreeMap<>(sites);
         if (site.equals(SiteState.DEFAULT)) {

@@ -270,10 +270,20 @@ public final class MemberEntries {
         }
     }
 
-    /** A new or out-of-sync member becomes a replica of the primary and may send acks. */
+    /**
+     * A new or out-of-sync member becomes a replica of the primary and may send acks.
+     *
+     * @param removedTransactions what its agent has removed from it, and where that is saved; empty for nothing
+     */
     @LogEntry.Kind("member-joined")
-    public record MemberJoined(String group, long epoch, Member member, String evidence, long timestampMillis)
+    public record MemberJoined(
+            String group, long epoch, Member member, String evidence, String removedTransactions, long timestampMillis)
             implements AtEpoch {
+        /** Creates the entry for a member that has lost no transactions. */
+        public static MemberJoined of(String group, long epoch, Member member, String evidence, long timestampMillis) {
+            return new MemberJoined(group, epoch, member, evidence, "", timestampMillis);
+        }
+
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
             Group current = steadyGroup(state, group, epoch);
@@ -290,7 +300,9 @@ public final class MemberEntries {
                             epoch,
                             known ? "member-rejoined" : "member-joined",
                             "arbiter",
-                            member.name() + (known ? " has rejoined as a replica" : " is a new replica"),
+                            member.name()
+                                    + (known ? " has rejoined as a replica" : " is a new replica")
+                                    + (removedTransactions.isEmpty() ? "" : "; " + removedTransactions),
                             details("member", member.name(), "evidence", evidence)));
         }
     }

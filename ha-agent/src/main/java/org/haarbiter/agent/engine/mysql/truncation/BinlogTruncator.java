@@ -8,9 +8,12 @@ import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.PosixFileAttributes;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.nio.file.attribute.UserPrincipal;
 import java.util.List;
 import java.util.UUID;
+import java.util.regex.Pattern;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.LogTruncator;
 import org.haarbiter.agent.engine.disk.DurableFiles;
@@ -38,7 +41,7 @@ public final class BinlogTruncator implements LogTruncator {
 
     private static final String FILES_SQL = "SELECT @@global.log_bin_index, @@global.innodb_data_home_dir,"
             + " @@global.innodb_data_file_path, @@global.innodb_temp_data_file_path,"
-            + " (SELECT GROUP_CONCAT(ENGINE) FROM information_schema.ENGINES WHERE XA='YES')";
+            + " (SELECT GROUP_CONCAT(ENGINE) FROM information_schema.ENGINES WHERE XA='YES'), @@global.log_bin_basename";
     private static final String VERIFY_SQL = "SELECT @@global.gtid_executed, @@global.innodb_force_recovery";
 
     private final Path dataDirectory;
@@ -58,7 +61,8 @@ public final class BinlogTruncator implements LogTruncator {
     }
 
     /** What only the running primary can tell. */
-    private record Primary(long groupId, long epoch, Path logIndex, Path systemTablespace, Path tempTablespace) {}
+    private record Primary(
+            long groupId, long epoch, Path logIndex, Path systemTablespace, Path tempTablespace, Path logBasename) {}
 
     /** Reads the marker of a previous agent, and changes nothing. */
     public BinlogTruncator(Path dataDirectory, Path stateDirectory, RebuildMarker rebuildMarker, Server server) {
@@ -75,7 +79,7 @@ public final class BinlogTruncator implements LogTruncator {
 
     @Override
     public void arm(EpochStamp stamp) throws EngineException {
-        disarm();
+        disarm(true);
         try {
             QueryResult row = server.query(FILES_SQL);
             if (!row.text(0, 4).equals("InnoDB")) {
@@ -84,14 +88,18 @@ public final class BinlogTruncator implements LogTruncator {
             }
             Path home = dataDirectory.resolve(row.text(0, 1));
             Path temp = home.resolve(row.text(0, 3).split(":", 2)[0]);
+            requireServerFile(temp);
             DurableFiles.replace(
                     primaryFile,
                     stamp.groupId() + "\n" + stamp.epoch() + "\n" + dataDirectory.resolve(row.text(0, 0)) + "\n"
-                            + home.resolve(row.text(0, 2).split(":", 2)[0]) + "\n" + temp + "\n");
+                            + home.resolve(row.text(0, 2).split(":", 2)[0]) + "\n" + temp + "\n"
+                            + dataDirectory.resolve(row.text(0, 5)) + "\n");
             Path candidate = dataDirectory.resolve(armedLink.getFileName() + ".new");
             Files.deleteIfExists(candidate);
             Files.createLink(candidate, temp);
             try {
+                // The path may have been replaced since it was checked.
+                requireServerFile(candidate);
                 // A server that responds has finished its recovery, so the link is not to the file of a start that may
                 // still fail.
                 server.query("SELECT 1");
@@ -106,12 +114,14 @@ public final class BinlogTruncator implements LogTruncator {
     }
 
     @Override
-    public void disarm() throws EngineException {
+    public void disarm(boolean inSync) throws EngineException {
         try {
             DurableFiles.delete(armedLink);
             DurableFiles.delete(startRequest);
             synchronized (this) {
-                if (!marker.needsVerification() && rebuildMarker.content() == null) {
+                if (!marker.needsVerification()
+                        && (inSync || marker.state() != State.FAILED)
+                        && rebuildMarker.content() == null) {
                     DurableFiles.delete(markerFile);
                     marker = TruncationMarker.NONE;
                 }
@@ -138,7 +148,8 @@ public final class BinlogTruncator implements LogTruncator {
                     Long.parseLong(lines.get(1)),
                     Path.of(lines.get(2)),
                     Path.of(lines.get(3)),
-                    Path.of(lines.get(4)));
+                    Path.of(lines.get(4)),
+                    Path.of(lines.get(5)));
         } catch (IOException | IllegalArgumentException | IndexOutOfBoundsException e) {
             throw new EngineException("cannot read " + primaryFile + ": " + e, e);
         }
@@ -155,11 +166,7 @@ public final class BinlogTruncator implements LogTruncator {
                 }
                 requireFirstStart(primary);
             }
-            List<String> logs = Files.readAllLines(primary.logIndex());
-            if (logs.isEmpty()) {
-                throw new EngineException(primary.logIndex() + " is empty");
-            }
-            Path log = dataDirectory.resolve(logs.get(logs.size() - 1)).normalize();
+            Path log = lastLog(primary);
             BinlogTail tail = findTail(log, primaryPosition);
             if (tail == null) {
                 LOG.info("{} has no unacknowledged transactions", log);
@@ -169,6 +176,7 @@ public final class BinlogTruncator implements LogTruncator {
             // Opened first, so that a log that the agent cannot write leaves no marker.
             try (FileChannel channel = FileChannel.open(
                     log, StandardOpenOption.READ, StandardOpenOption.WRITE, LinkOption.NOFOLLOW_LINKS)) {
+                requireServerFile(log);
                 Path saved = save(channel, tail);
                 store(new TruncationMarker(State.UNVERIFIED, tail.gtids(), saved.toString()));
                 try (FileChannel lock = lockData(primary)) {
@@ -184,6 +192,34 @@ public final class BinlogTruncator implements LogTruncator {
             return true;
         } catch (IOException e) {
             throw failure(e);
+        }
+    }
+
+    private Path lastLog(Primary primary) throws IOException, EngineException {
+        requireServerFile(primary.logIndex());
+        List<String> logs = Files.readAllLines(primary.logIndex());
+        if (logs.isEmpty()) {
+            throw new EngineException(primary.logIndex() + " is empty");
+        }
+        Path log = dataDirectory.resolve(logs.get(logs.size() - 1)).normalize();
+        Path base = primary.logBasename();
+        String name = String.valueOf(log.getFileName());
+        if (!name.matches(Pattern.quote(String.valueOf(base.getFileName())) + "\\.\\d+")
+                || !Files.isSameFile(log, base.resolveSibling(name))) {
+            throw new EngineException(primary.logIndex() + " ends with " + log + " (must be " + base + ".NUMBER)");
+        }
+        requireServerFile(log);
+        return log;
+    }
+
+    /** The server's user chooses these paths, and must not make an agent that runs as root link, read or truncate another user's file. */
+    private void requireServerFile(Path file) throws IOException, EngineException {
+        PosixFileAttributes attributes =
+                Files.readAttributes(file, PosixFileAttributes.class, LinkOption.NOFOLLOW_LINKS);
+        UserPrincipal owner = Files.getOwner(dataDirectory);
+        if (!attributes.isRegularFile() || !attributes.owner().equals(owner)) {
+            throw new EngineException(
+                    file + " must be a regular file of " + owner.getName() + ", who owns " + dataDirectory);
         }
     }
 
@@ -295,6 +331,17 @@ public final class BinlogTruncator implements LogTruncator {
             }
         } catch (IOException | MysqlException e) {
             throw new EngineException("verifying the truncation of the binary log: " + e, e);
+        }
+    }
+
+    /** Records that a rebuild has replaced the data, which ends a failed truncation. Thread-safe. */
+    public synchronized void onRebuilt() throws EngineException {
+        if (marker.state() == State.FAILED) {
+            try {
+                store(marker.with(State.REBUILT));
+            } catch (IOException e) {
+                throw failure(e);
+            }
         }
     }
 

@@ -26,6 +26,8 @@ record TruncationMarker(State state, MysqlGtidSet gtids, String savedFile) {
         ROLLED_BACK,
         /** The server has some of the removed transactions, or may have. */
         FAILED,
+        /** The truncation failed, and a rebuild has replaced the data since. */
+        REBUILT,
         /** The file is damaged, so a truncation cannot be verified. */
         UNREADABLE
     }
@@ -61,7 +63,8 @@ record TruncationMarker(State state, MysqlGtidSet gtids, String savedFile) {
     String summary() {
         return gtids.isEmpty()
                 ? ""
-                : (state == State.FAILED ? "" : "its binary log was truncated: ") + gtids.transactions()
-                        + " transactions missing on the primary (" + gtids + ") are saved in " + savedFile;
+                : (state == State.FAILED || state == State.REBUILT ? "" : "its binary log was truncated: ")
+                        + gtids.transactions() + " transactions missing on the primary (" + gtids + ") are saved in "
+                        + savedFile;
     }
 }

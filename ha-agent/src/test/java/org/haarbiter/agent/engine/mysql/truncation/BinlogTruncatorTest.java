@@ -32,7 +32,7 @@ class BinlogTruncatorTest {
     @TempDir
     Path state;
 
-    private List<String> response = List.of("./binlog.index", "", "ibdata1:12M", "ibtmp1:12M", "InnoDB");
+    private List<String> response = List.of("./binlog.index", "", "ibdata1:12M", "ibtmp1:12M", "InnoDB", "binlog");
 
     private BinlogTruncator agent() {
         return new BinlogTruncator(data, state, new RebuildMarker(state), sql -> {
@@ -99,12 +99,12 @@ class BinlogTruncatorTest {
     void staysUnverifiedUntilServerResponds() throws EngineException {
         agent().truncate(PRIMARY);
         response = List.of();
-        agent().disarm();
+        agent().disarm(true);
         assertThatThrownBy(() -> agent().verify()).hasMessageContaining("verifying the truncation");
 
         response = List.of(PRIMARY, "0");
         agent().verify();
-        agent().disarm();
+        agent().disarm(true);
         assertThat(agent().summary()).isEmpty();
     }
 
@@ -126,12 +126,64 @@ class BinlogTruncatorTest {
         assertThatThrownBy(() -> agent().verify()).hasMessageContaining("cannot be verified");
         assertThat(new RebuildMarker(state).problem(false))
                 .extracting(Problem::code)
-                .isEqualTo(ProblemCode.REBUILD_REQUIRED);
+                .isEqualTo(ProblemCode.TRUNCATION_UNVERIFIED);
+    }
+
+    @Test
+    void changesOnlyLogsWithRecordedBasename() throws IOException {
+        for (Path other : List.of(data.resolve("relay.000002"), state.resolve("binlog.000002"))) {
+            Files.write(other, logUpTo(4));
+            Files.writeString(data.resolve("binlog.index"), other + "\n");
+            assertThatThrownBy(() -> agent().truncate(PRIMARY)).hasMessageContaining("binlog.NUMBER");
+            assertThat(other).hasBinaryContent(logUpTo(4));
+        }
+    }
+
+    @Test
+    void doesNotFollowLinkToAnotherLog() throws IOException {
+        Files.createSymbolicLink(log(), Files.move(log(), state.resolve("other")));
+        assertThatThrownBy(() -> agent().truncate(PRIMARY)).hasMessageContaining("must be a regular file of");
+        assertThat(log()).hasBinaryContent(logUpTo(4));
+    }
+
+    @Test
+    void doesNotLinkFileOfAnotherUser() throws IOException {
+        Path foreign = Path.of("/etc/passwd");
+        if (Files.getOwner(data).equals(Files.getOwner(foreign))) {
+            Files.setAttribute(data, "unix:uid", 65534);
+        }
+        response = List.of("./binlog.index", "", "ibdata1:12M", foreign + ":12M", "InnoDB", "binlog");
+        assertThatThrownBy(() -> agent().arm(EpochStamp.NONE)).hasMessageContaining("must be a regular file of");
+        assertThat(data.resolve(".ha-arbiter-primary")).doesNotExist();
+    }
+
+    /** The export before a rebuild must skip the removed transactions, which the logs no longer have. */
+    @Test
+    void failedTruncationOutlastsReleaseUntilRebuildOrRejoin() throws EngineException {
+        agent().truncate(PRIMARY);
+        response = List.of(SERVER + ":1-3", "0");
+        agent().verify();
+        agent().disarm(false);
+        assertThat(agent().savedTransactions()).hasToString(SERVER + ":3-4");
+
+        agent().onRebuilt();
+        assertThat(agent().summary()).contains("are saved in");
+        agent().disarm(false);
+        assertThat(agent().summary()).isEmpty();
+    }
+
+    @Test
+    void failedTruncationIsForgottenOnceInSync() throws EngineException {
+        agent().truncate(PRIMARY);
+        response = List.of(SERVER + ":1-3", "0");
+        agent().verify();
+        agent().disarm(true);
+        assertThat(agent().summary()).isEmpty();
     }
 
     @Test
     void isNotArmedWithAnotherTransactionalEngine() {
-        response = List.of("./binlog.index", "", "ibdata1:12M", "ibtmp1:12M", "ROCKSDB,InnoDB");
+        response = List.of("./binlog.index", "", "ibdata1:12M", "ibtmp1:12M", "ROCKSDB,InnoDB", "binlog");
         assertThatThrownBy(() -> agent().arm(EpochStamp.NONE)).hasMessageContaining("ROCKSDB");
         assertThat(data.resolve(".ha-arbiter-primary")).doesNotExist();
     }
