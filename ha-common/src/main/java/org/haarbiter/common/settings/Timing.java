@@ -61,8 +61,8 @@ public record Timing(
         int interval = section.intAt("heartbeat-interval-millis", base.heartbeatIntervalMillis, 10, 60_000);
         int lease = section.intAt("lease-millis", base.leaseMillis, 40, 600_000);
         int fenceBudget = section.intAt("fence-budget-millis", base.fenceBudgetMillis, 10, 300_000);
-        // An operator who sets the lease gets that lease.
-        int minLease = section.has("lease-millis")
+        // An operator who changes the lease gets that lease.
+        int minLease = lease != base.leaseMillis
                 ? lease
                 : Math.min(lease, Math.max(base.minLeaseMillis, shortestLeaseMillis(interval, fenceBudget)));
         Timing timing = new Timing(
