@@ -65,6 +65,9 @@ final class Reconciler {
     /** The epoch of the latest rebuild. A rebuild in a different epoch skips the retry delay. */
     private long rebuiltEpoch;
 
+    /** True if the current automatic attempt has had its one rebuild. A retry needs a slot and a backoff, so it is left to the leader. */
+    private boolean rebuildAttempted;
+
     /** True if the server has been rebuilt since it was last a primary or replica. */
     private boolean rebuilt;
 
@@ -245,6 +248,7 @@ final class Reconciler {
     void onGoalChanged(Goal goal) {
         retryNanos = Long.MIN_VALUE;
         failure = null;
+        rebuildAttempted &= goal.isAutomaticRebuild();
         rebuilt &= goal.role() != TargetRole.REPLICA && goal.role() != TargetRole.PRIMARY;
     }
 
@@ -300,6 +304,7 @@ final class Reconciler {
             return runningStep;
         }
         state = state.beforeStep(step);
+        rebuildAttempted |= step instanceof Step.Rebuild && goal.isAutomaticRebuild();
         if (step instanceof Step.Follow) {
             completeness.onFollow();
             movedDuringStep = false;
@@ -423,7 +428,7 @@ final class Reconciler {
     /**
      * The next step of a rebuild; null for none. The server is sealed first, so that its position is final, and then
      * rebuilt until a rebuild completes, because rows may be missing regardless of its position. An agent that restarts
-     * after the rebuild but before the member joins rebuilds again.
+     * after the rebuild but before the member joins rebuilds again. An automatic attempt is not repeated.
      */
     private @Nullable Step rebuildStep(Observation server, Goal goal, long nowNanos) {
         if (!server.rebuilding() && state.sealedEpoch() != goal.epoch()) {
@@ -437,7 +442,10 @@ final class Reconciler {
                 && capabilities.positionKind().parse(server.applied()).covers(received)
                 && received.canResumeFrom(capabilities.positionKind().parse(goal.targetPosition()));
         // A freshly rebuilt server may be ahead of the last primary position that the leader has received.
-        return complete || (rebuiltEpoch == goal.epoch() && nowNanos < rebuildNotBeforeNanos)
+        boolean mustWait = goal.isAutomaticRebuild()
+                ? rebuildAttempted
+                : rebuiltEpoch == goal.epoch() && nowNanos < rebuildNotBeforeNanos;
+        return complete || mustWait
                 ? null
                 : new Step.Rebuild(
                         goal.epoch(),

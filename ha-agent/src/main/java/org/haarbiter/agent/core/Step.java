@@ -2,8 +2,10 @@ package org.haarbiter.agent.core;
 
 import org.haarbiter.agent.engine.FollowRequest;
 import org.haarbiter.agent.engine.PromoteRequest;
+import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.TargetRole;
+import org.jspecify.annotations.Nullable;
 
 /** An idempotent command to the engine. */
 public sealed interface Step {
@@ -117,10 +119,17 @@ public sealed interface Step {
      * @param primaryPosition the primary's position; this server's transactions beyond it are errant
      * @param exportErrant true if the server may have errant transactions; false if an interrupted rebuild has already
      *     replaced its data
-     * @param maxMibPerSecond the bandwidth limit of the transfer; 0 for none
+     * @param maxMibPerSecond the bandwidth limit of an automatic attempt; 0 for an operator's rebuild
      */
     record Rebuild(long epoch, HostPort donor, String primaryPosition, boolean exportErrant, int maxMibPerSecond)
             implements Step {
+        /** False if this is an automatic attempt that the leader has stopped, and the server still has its own data. */
+        public boolean mayErase(@Nullable Goal goal) {
+            return maxMibPerSecond == 0
+                    || !exportErrant
+                    || (goal != null && goal.role() == TargetRole.REBUILT && goal.epoch() == epoch);
+        }
+
         @Override
         public Kind kind() {
             return Kind.REBUILD;

@@ -30,6 +30,7 @@ import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.ErrantTransactions;
 import org.haarbiter.agent.engine.Observation;
+import org.haarbiter.agent.engine.RebuildOptions;
 import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.common.model.HeartbeatResponse;
@@ -90,6 +91,10 @@ public final class AgentLoop implements AutoCloseable {
     private final ExecutorService rebuildExecutor;
     private final Path exportDirectory;
     private volatile @Nullable String rebuildProgress;
+
+    /** The core's goal, for the rebuild's thread. */
+    private volatile @Nullable Goal latestGoal;
+
     private final EventExecutor eventLoop;
     private final WatchdogReporter watchdog;
     private final @Nullable VirtualIpHolder virtualIps;
@@ -222,6 +227,7 @@ public final class AgentLoop implements AutoCloseable {
     public void onResponse(HeartbeatResponse response) {
         run(() -> {
             core.onResponse(response, ticker.nanos());
+            latestGoal = core.goal();
             if (isManaged()) {
                 engine.markAdopted();
             } else if (isReleased()) {
@@ -676,7 +682,7 @@ public final class AgentLoop implements AutoCloseable {
             }
             engine.rebuild(
                     step.donor(),
-                    step.maxMibPerSecond(),
+                    new RebuildOptions(step.maxMibPerSecond(), () -> step.mayErase(latestGoal)),
                     (stage, done, total) -> rebuildProgress = "Rebuilding from " + step.donor() + ": " + stage + ", "
                             + (done >> 20) + (total < 0 ? "" : " of " + (total >> 20)) + " MB.",
                     REBUILD_TIMEOUT);

@@ -212,12 +212,10 @@ public interface Engine extends AutoCloseable {
     void rebuild(HostPort donor, ProgressListener progress, Duration timeout) throws EngineException;
 
     /**
-     * As {@link #rebuild(HostPort, ProgressListener, Duration)}, with a bandwidth limit. The leader sets a limit only for
-     * MySQL and MariaDB; other engines ignore it.
-     *
-     * @param maxMibPerSecond the limit of the transfer, in MiB/s; 0 for none
+     * As {@link #rebuild(HostPort, ProgressListener, Duration)}, with the restrictions of an automatic attempt. Only MySQL
+     * and MariaDB have such attempts; other engines ignore the options.
      */
-    default void rebuild(HostPort donor, int maxMibPerSecond, ProgressListener progress, Duration timeout)
+    default void rebuild(HostPort donor, RebuildOptions options, ProgressListener progress, Duration timeout)
             throws EngineException {
         rebuild(donor, progress, timeout);
     }

@@ -308,6 +308,7 @@ final class AgentScenario {
         boolean released = false;
         boolean restart = false;
         boolean peerLease = true;
+        int mibPerSecond = 0;
         long toSequence = sequence;
         long toSession = session;
         for (String arg : line.arguments().subList(1, line.arguments().size())) {
@@ -323,6 +324,7 @@ final class AgentScenario {
                 case "position" -> position = parts[1].equals("empty") ? "" : parts[1];
                 case "peers" -> peers = parts[1].split(",");
                 case "peer-lease" -> peerLease = line.yesOrNo(parts[1], parts[0]);
+                case "mib-per-second" -> mibPerSecond = line.number(parts[1], "a bandwidth");
                 case "restart" -> restart = line.yesOrNo(parts[1], parts[0]);
                 case "released" -> released = line.yesOrNo(parts[1], parts[0]);
                 case "to" ->
@@ -331,24 +333,25 @@ final class AgentScenario {
                 default ->
                     throw line.error(
                             "unknown setting '" + parts[0] + "' (known: term, epoch, source, up-to, lease,"
-                                    + " required-acks, sends-acks, position, peers, peer-lease, released, restart, to, session)");
+                                    + " required-acks, sends-acks, position, peers, peer-lease, released, restart, mib-per-second, to, session)");
             }
         }
         if (role == TargetRole.REPLICA && source == null) {
             throw line.error("a replica needs source=MEMBER");
         }
         Goal goal = new Goal(
-                term,
-                epoch,
-                role,
-                source,
-                targetPosition,
-                lease,
-                requiredAcks,
-                sendsAcks,
-                position,
-                peerList(peers, peerLease),
-                "the leader's goal");
+                        term,
+                        epoch,
+                        role,
+                        source,
+                        targetPosition,
+                        lease,
+                        requiredAcks,
+                        sendsAcks,
+                        position,
+                        peerList(peers, peerLease),
+                        "the leader's goal")
+                .withRebuildLimit(mibPerSecond);
         if (restart) {
             goal = goal.withTask(new PreparationTask(
                     1, Purpose.RELEASE, Action.RESTART, 0, agent.report().instance()));

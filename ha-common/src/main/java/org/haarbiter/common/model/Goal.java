@@ -33,7 +33,7 @@ import org.jspecify.annotations.Nullable;
  * @param stamp the latest decision that this goal is based on; {@link EpochStamp#NONE} if the group is not adopted
  * @param task the work on the server's settings; null unless an adoption or a release is planned or in progress
  * @param released true if the agent must stop enforcing its role and forget the adoption; only with {@link TargetRole#OBSERVE}
- * @param rebuildMibPerSecond the bandwidth limit of a {@link TargetRole#REBUILT} member's transfer, in MiB/s; 0 for none
+ * @param rebuildMibPerSecond the bandwidth limit of an automatic rebuild, in MiB/s, which always has one; 0 for any other goal
  * @param keepsLog true if a {@link TargetRole#FENCED} MySQL member must not truncate its binary log, so that its start need not wait
  */
 public record Goal(
@@ -54,6 +54,9 @@ public record Goal(
         boolean released,
         int rebuildMibPerSecond,
         boolean keepsLog) {
+
+    /** The {@link #rebuildMibPerSecond} if the fleet has no limit: 1 TiB/s, the highest value that MySQL accepts. */
+    public static final int UNLIMITED_MIB_PER_SECOND = 1 << 20;
 
     /** Copies the members. */
     public Goal {
@@ -229,6 +232,11 @@ public record Goal(
                 released,
                 rebuildMibPerSecond,
                 keepsLog);
+    }
+
+    /** True if this goal is one attempt of an automatic rebuild. The leader sends another goal between two attempts. */
+    public boolean isAutomaticRebuild() {
+        return role == TargetRole.REBUILT && rebuildMibPerSecond > 0;
     }
 
     /** A copy with this {@link #rebuildMibPerSecond}. */

@@ -12,6 +12,7 @@ import org.haarbiter.agent.engine.GracePeriod;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.ProgressListener;
 import org.haarbiter.agent.engine.PromoteRequest;
+import org.haarbiter.agent.engine.RebuildOptions;
 import org.haarbiter.agent.engine.mysql.checks.CheckRunner;
 import org.haarbiter.agent.engine.mysql.checks.EventScheduler;
 import org.haarbiter.agent.engine.mysql.checks.MariadbEligibilityChecks;
@@ -850,9 +851,9 @@ public final class MariadbEngine extends SqlEngine {
     }
 
     @Override
-    void replaceData(HostPort donor, int maxMibPerSecond, ProgressListener progress, long deadline)
+    void replaceData(HostPort donor, RebuildOptions options, ProgressListener progress, long deadline)
             throws EngineException {
-        new MariadbBackupRestore(rebuilds, donor, maxMibPerSecond, tls, progress, deadline).run();
+        new MariadbBackupRestore(rebuilds, donor, options, tls, progress, deadline).run();
     }
 
     /**

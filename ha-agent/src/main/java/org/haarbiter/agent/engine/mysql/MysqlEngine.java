@@ -11,6 +11,7 @@ import org.haarbiter.agent.engine.LogTruncator;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.ProgressListener;
 import org.haarbiter.agent.engine.PromoteRequest;
+import org.haarbiter.agent.engine.RebuildOptions;
 import org.haarbiter.agent.engine.mysql.checks.CheckRunner;
 import org.haarbiter.agent.engine.mysql.checks.EventScheduler;
 import org.haarbiter.agent.engine.mysql.checks.MysqlEligibilityChecks;
@@ -736,9 +737,9 @@ public final class MysqlEngine extends SqlEngine {
     }
 
     @Override
-    void replaceData(HostPort donor, int maxMibPerSecond, ProgressListener progress, long deadline)
+    void replaceData(HostPort donor, RebuildOptions options, ProgressListener progress, long deadline)
             throws EngineException {
-        new MysqlClone(rebuilds, new CloneReplicationControl(), donor, maxMibPerSecond, progress, deadline).run();
+        new MysqlClone(rebuilds, new CloneReplicationControl(), donor, options, progress, deadline).run();
         truncator.onRebuilt();
     }
 

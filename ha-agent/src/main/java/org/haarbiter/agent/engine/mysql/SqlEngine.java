@@ -15,6 +15,7 @@ import org.haarbiter.agent.engine.GracePeriod;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.ProgressListener;
 import org.haarbiter.agent.engine.PromoteRequest;
+import org.haarbiter.agent.engine.RebuildOptions;
 import org.haarbiter.agent.engine.disk.SecondaryDiskMonitor;
 import org.haarbiter.agent.engine.mysql.checks.ConfigChecker;
 import org.haarbiter.agent.engine.mysql.checks.RunningEvents;
@@ -166,7 +167,7 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
             String primaryPosition, ProbeResult probe, ReplicaStatus status, long deadlineNanos) throws EngineException;
 
     /** Does the work of {@link #rebuild}, one call at a time. Writes the marker before it destroys anything, and removes the marker last. */
-    abstract void replaceData(HostPort donor, int maxMibPerSecond, ProgressListener progress, long deadlineNanos)
+    abstract void replaceData(HostPort donor, RebuildOptions options, ProgressListener progress, long deadlineNanos)
             throws EngineException;
 
     /** Implements {@link #promote}, which has already recorded that the server may be writable. */
@@ -528,14 +529,14 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
 
     @Override
     public final void rebuild(HostPort donor, ProgressListener progress, Duration timeout) throws EngineException {
-        rebuild(donor, 0, progress, timeout);
+        rebuild(donor, RebuildOptions.MANUAL, progress, timeout);
     }
 
     @Override
-    public final void rebuild(HostPort donor, int maxMibPerSecond, ProgressListener progress, Duration timeout)
+    public final void rebuild(HostPort donor, RebuildOptions options, ProgressListener progress, Duration timeout)
             throws EngineException {
         originals.onChannelRemoved();
-        rebuilds.rebuild(deadline -> replaceData(donor, maxMibPerSecond, progress, deadline), donor, timeout);
+        rebuilds.rebuild(deadline -> replaceData(donor, options, progress, deadline), donor, timeout);
     }
 
     @Override

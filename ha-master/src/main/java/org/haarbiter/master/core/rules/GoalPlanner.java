@@ -186,7 +186,12 @@ public final class GoalPlanner {
                             rebuildPosition(group, lastReport, primary),
                             PeerList.NONE,
                             "it is being rebuilt from " + donor.name())
-                    .withRebuildLimit(automatic == null ? 0 : automatic.maxMibPerSecond());
+                    .withRebuildLimit(
+                            automatic == null
+                                    ? 0
+                                    : automatic.maxMibPerSecond() == 0
+                                            ? Goal.UNLIMITED_MIB_PER_SECOND
+                                            : automatic.maxMibPerSecond());
         }
         OperatorOverrides.Fenced fenceOverride =
                 group.maintenance().overrides().fenced().get(member.name());

@@ -17,6 +17,7 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Collectors;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.ProgressListener;
+import org.haarbiter.agent.engine.RebuildOptions;
 import org.haarbiter.agent.engine.ServerCommands;
 import org.haarbiter.agent.engine.mysql.client.LocalServer;
 import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
@@ -38,7 +39,7 @@ import org.slf4j.LoggerFactory;
  * Replaces a MariaDB server's data with a mariadb-backup stream from the donor. The backup is received while the server
  * keeps running. It is stored inside the data directory, because it must be on the same file system and that directory
  * may be a mount point. Then the server is stopped and its files are swapped for the backup's. If there is not enough
- * space for both, the server is stopped and its files are deleted first.
+ * space for both, an operator's rebuild stops the server and deletes its files first, and an automatic one fails.
  */
 public final class MariadbBackupRestore {
     private static final Logger LOG = LoggerFactory.getLogger(MariadbBackupRestore.class);
@@ -58,8 +59,7 @@ public final class MariadbBackupRestore {
     private final MysqlSettings settings;
     private final HostPort donor;
 
-    /** The bandwidth limit; 0 for none. */
-    private final int maxMibPerSecond;
+    private final RebuildOptions options;
 
     private final @Nullable TlsContext tls;
     private final ProgressListener progress;
@@ -73,7 +73,7 @@ public final class MariadbBackupRestore {
     public MariadbBackupRestore(
             RebuildCoordinator rebuilds,
             HostPort donor,
-            int maxMibPerSecond,
+            RebuildOptions options,
             @Nullable TlsContext tls,
             ProgressListener progress,
             long deadlineNanos) {
@@ -81,7 +81,7 @@ public final class MariadbBackupRestore {
         this.local = rebuilds.local();
         this.settings = local.settings();
         this.donor = donor;
-        this.maxMibPerSecond = maxMibPerSecond;
+        this.options = options;
         this.tls = tls;
         this.progress = progress;
         this.deadline = deadlineNanos;
@@ -95,9 +95,10 @@ public final class MariadbBackupRestore {
             restore();
         } catch (EngineException e) {
             // The remedy depends on how far the restore got.
-            String outcome = rebuilds.marker().content() == null
-                    ? "; this server's data is unchanged"
-                    : "; this server's data is incomplete: request another rebuild";
+            String outcome =
+                    rebuilds.marker().content() == null || rebuilds.marker().hasOwnData()
+                            ? "; this server's data is unchanged"
+                            : "; this server's data is incomplete: request another rebuild";
             throw new EngineException(e.getMessage() + outcome, e);
         }
     }
@@ -113,6 +114,7 @@ public final class MariadbBackupRestore {
         }
         Path backupTool = rebuilds.tools().find("mariadb-backup");
         Path mbstream = rebuilds.tools().find("mbstream");
+        options.requireMayErase(operation);
         checkServer();
         MariadbDataDirectory directory = new MariadbDataDirectory(dataDirectory, rebuilds.tools(), operation, deadline);
         BackupHeader header;
@@ -121,6 +123,13 @@ public final class MariadbBackupRestore {
             directory.cleanUp();
             boolean hasSpaceForBoth =
                     Files.getFileStore(dataDirectory).getUsableSpace() >= header.bytes / 10 * 11 + RESERVE_BYTES;
+            if (!hasSpaceForBoth && options.isAutomatic()) {
+                // A failed transfer would leave the server stopped and empty, and the leader rebuilds only running
+                // servers.
+                throw new EngineException(
+                        operation + ": " + dataDirectory + " has no space for a backup of " + (header.bytes >> 20)
+                                + " MiB beside the old data: free space, or run hactl rebuild, which deletes the old data first");
+            }
             if (!hasSpaceForBoth) {
                 LOG.warn(
                         "{}: not enough disk space for both the backup and the old data: deleting the old data first",
@@ -147,6 +156,12 @@ public final class MariadbBackupRestore {
             progress.onProgress("PREPARE", header.bytes, header.bytes);
             directory.prepare(backupTool);
             String position = readPosition(directory.incoming());
+            try {
+                options.requireMayErase(operation);
+            } catch (EngineException e) {
+                directory.cleanUp();
+                throw e;
+            }
             rebuilds.marker().write(donor, "");
             progress.onProgress("RESTART", header.bytes, header.bytes);
             stopServer(stopCommand);
@@ -301,13 +316,13 @@ public final class MariadbBackupRestore {
      * @return when these bytes fit
      */
     private long throttle(long dueNanos, int bytes) {
-        if (maxMibPerSecond == 0) {
+        if (options.maxMibPerSecond() == 0) {
             return dueNanos;
         }
         long now = System.nanoTime();
         long next = now
                 + Math.max(dueNanos - now, -MAX_BURST_NANOS)
-                + bytes * 1_000_000_000L / ((long) maxMibPerSecond << 20);
+                + bytes * 1_000_000_000L / ((long) options.maxMibPerSecond() << 20);
         LockSupport.parkNanos(next - now);
         return next;
     }

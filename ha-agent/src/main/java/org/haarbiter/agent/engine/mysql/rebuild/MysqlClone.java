@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.ProgressListener;
+import org.haarbiter.agent.engine.RebuildOptions;
 import org.haarbiter.agent.engine.ServerCommands;
 import org.haarbiter.agent.engine.disk.RebuildMarker;
 import org.haarbiter.agent.engine.mysql.checks.SemiSyncPlugins;
@@ -65,8 +66,8 @@ public final class MysqlClone {
     private final MysqlSettings settings;
     private final HostPort donor;
 
-    /** The bandwidth limit; 0 for none. */
-    private final int maxMibPerSecond;
+    private final RebuildOptions options;
+    private final CloneBandwidthRecord bandwidth;
 
     private final ProgressListener progress;
     private final long deadline;
@@ -111,7 +112,7 @@ public final class MysqlClone {
             RebuildCoordinator rebuilds,
             ReplicationControl replication,
             HostPort donor,
-            int maxMibPerSecond,
+            RebuildOptions options,
             ProgressListener progress,
             long deadlineNanos) {
         this.rebuilds = rebuilds;
@@ -119,7 +120,8 @@ public final class MysqlClone {
         this.replication = replication;
         this.settings = local.settings();
         this.donor = donor;
-        this.maxMibPerSecond = maxMibPerSecond;
+        this.options = options;
+        this.bandwidth = new CloneBandwidthRecord(settings.rebuild().stateDirectory());
         this.progress = progress;
         this.deadline = deadlineNanos;
         this.operation = "rebuilding from " + donor;
@@ -144,13 +146,14 @@ public final class MysqlClone {
                 gtidsBeforeClone = session.run("SELECT @@global.gtid_executed", statementDeadline())
                         .get(0)
                         .text(0, 0);
-                long ownLimit = limitBandwidth(session);
+                limitBandwidth(session);
                 try {
+                    options.requireMayErase(operation);
                     writeMarker(lastClone.beginTime());
                     runClone(session);
                 } catch (EngineException | MysqlException e) {
                     // After a successful clone, the server's restart resets the limit.
-                    restoreBandwidth(ownLimit);
+                    restoreBandwidthAfterFailure();
                     throw e;
                 }
             } else {
@@ -193,25 +196,33 @@ public final class MysqlClone {
                 statementDeadline());
     }
 
-    /** Sets the bandwidth limit, unless the server's own is lower. Returns the server's own limit in MiB/s; 0 for none. */
-    private long limitBandwidth(MysqlConnection session) throws MysqlException {
-        long ownLimit = session.run("SELECT @@global." + BANDWIDTH + " AS own", statementDeadline())
-                .get(0)
-                .number(0, "own", 0);
-        if (maxMibPerSecond > 0 && (ownLimit == 0 || ownLimit > maxMibPerSecond)) {
-            session.run("SET GLOBAL " + BANDWIDTH + "=" + maxMibPerSecond, statementDeadline());
+    /** Sets the bandwidth limit, unless the server's own is lower. */
+    private void limitBandwidth(MysqlConnection session) throws MysqlException, IOException {
+        long ownLimit = restoreBandwidth(session);
+        if (options.isAutomatic() && (ownLimit == 0 || ownLimit > options.maxMibPerSecond())) {
+            bandwidth.write(ownLimit, options.maxMibPerSecond());
+            session.run("SET GLOBAL " + BANDWIDTH + "=" + options.maxMibPerSecond(), statementDeadline());
         }
+    }
+
+    /** Ends an override, also one by an agent that has crashed. Returns the server's own limit in MiB/s; 0 for none. */
+    private long restoreBandwidth(MysqlConnection session) throws MysqlException, IOException {
+        long current = session.run("SELECT @@global." + BANDWIDTH + " AS mib", statementDeadline())
+                .get(0)
+                .number(0, "mib", 0);
+        long ownLimit = bandwidth.ownLimit(current);
+        if (ownLimit != current) {
+            session.run("SET GLOBAL " + BANDWIDTH + "=" + ownLimit, statementDeadline());
+        }
+        bandwidth.remove();
         return ownLimit;
     }
 
-    private void restoreBandwidth(long ownLimit) {
-        if (maxMibPerSecond == 0) {
-            return;
-        }
+    private void restoreBandwidthAfterFailure() {
         try (MysqlConnection session = connect()) {
-            session.run("SET GLOBAL " + BANDWIDTH + "=" + ownLimit, statementDeadline());
-        } catch (MysqlException e) {
-            LOG.warn("{}: cannot reset {} to {}: {}", operation, BANDWIDTH, ownLimit, e.getMessage());
+            restoreBandwidth(session);
+        } catch (MysqlException | IOException e) {
+            LOG.warn("{}: cannot restore {} before the next rebuild: {}", operation, BANDWIDTH, e.getMessage());
         }
     }
 
@@ -367,6 +378,7 @@ public final class MysqlClone {
                 throw new EngineException(operation + ": gtid_executed is " + executed
                         + " (must include the cloned GTIDs " + status.gtids() + "): request another rebuild");
             }
+            bandwidth.remove();
             rebuilds.marker().remove();
             rebuilds.unmanagedChannels().onLostInRebuild(unmanagedChannels);
             LOG.info("{}: completed at position {}", operation, executed);

@@ -1,0 +1,43 @@
+package org.haarbiter.agent.core;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import org.haarbiter.common.model.Goal;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.PeerList;
+import org.haarbiter.common.model.TargetRole;
+import org.junit.jupiter.api.Test;
+
+class RebuildStepTest {
+    private static final HostPort DONOR = new HostPort("db2", 3306);
+
+    private static Goal goal(TargetRole role, long epoch) {
+        return new Goal(
+                1,
+                epoch,
+                role,
+                role == TargetRole.REBUILT ? DONOR : null,
+                "",
+                0,
+                0,
+                false,
+                null,
+                PeerList.NONE,
+                "test");
+    }
+
+    @Test
+    void automaticAttemptErasesOnlyUnderItsGoal() {
+        Step.Rebuild step = new Step.Rebuild(4, DONOR, "", true, 50);
+        assertThat(step.mayErase(goal(TargetRole.REBUILT, 4))).isTrue();
+        assertThat(step.mayErase(goal(TargetRole.FENCED, 4))).isFalse();
+        assertThat(step.mayErase(goal(TargetRole.REBUILT, 5))).isFalse();
+    }
+
+    @Test
+    void operatorsRebuildAndThatOfErasedServerRunToTheirEnd() {
+        Goal stopped = goal(TargetRole.FENCED, 4);
+        assertThat(new Step.Rebuild(4, DONOR, "", true, 0).mayErase(stopped)).isTrue();
+        assertThat(new Step.Rebuild(4, DONOR, "", false, 50).mayErase(stopped)).isTrue();
+    }
+}
