@@ -492,11 +492,17 @@ final class MemberProblemFinder {
     }
 
     private Problem rebuildFailedProblem(String member, AutoRebuild rebuild) {
+        // The leader retries only on a running server. A running attempt restarts the server itself.
+        boolean stuck =
+                rebuild.stage() != AutoRebuild.Stage.RUNNING && !snapshot.isInState(ServerState.RUNNING, member);
         return Remedy.run("To retry without waiting for the backoff", "rebuild " + name + " " + member)
-                .precededBy("Fix the cause.")
+                .precededBy(
+                        stuck
+                                ? "Fix the cause, and start its server and its agent: no attempt starts without them."
+                                : "Fix the cause.")
                 .problem(
                         ProblemCode.REBUILD_FAILED,
-                        rebuild.failures() >= CRITICAL_REBUILD_FAILURES ? Severity.CRITICAL : Severity.WARNING,
+                        stuck || rebuild.failures() >= CRITICAL_REBUILD_FAILURES ? Severity.CRITICAL : Severity.WARNING,
                         Problem.withPeriod(rebuild.failures() + " automatic rebuild(s) failed, the last at "
                                 + Instant.ofEpochSecond(rebuild.failedAtMillis() / 1_000) + ": "
                                 + rebuild.lastFailure()));

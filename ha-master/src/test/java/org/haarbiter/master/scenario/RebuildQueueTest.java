@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.TreeMap;
 import org.haarbiter.common.scenario.ScenarioLine;
+import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.observed.PeerLivenessReport.MemberName;
 import org.haarbiter.master.core.state.AutoRebuild;
 import org.haarbiter.master.core.state.Group;
@@ -56,6 +57,23 @@ class RebuildQueueTest extends TenGroupFixture {
         reachable = name -> !name.equals(new MemberName("g0", "c"));
         advance(5_000);
         assertThat(rebuilding()).containsExactly("g1", "g2", "g3", "g4");
+    }
+
+    @Test
+    void slotsOfUnreachableGroupsAreNotCountedByNewLeader() {
+        advance(5_000);
+        List<String> lost = rebuilding();
+        assertThat(lost).containsExactly("g0", "g1", "g2", "g3");
+
+        // LOG_OUTDATED blocks these groups, because none of their agents reports to the restarted master.
+        reachable = name -> !lost.contains(name.group());
+        arbiter = new Arbiter(timeouts, MASTERS, nanos());
+        arbiter.onApplied(state, nanos());
+        arbiter.onLeaderStarted(2, nanos());
+        advance(5_000);
+        assertThat(rebuilding()).isEqualTo(lost);
+        advance(7_000);
+        assertThat(rebuilding()).containsExactly("g0", "g1", "g2", "g3", "g4", "g5", "g6", "g7");
     }
 
     @Test

@@ -378,9 +378,10 @@ final class InvariantChecker {
             world.groups.stream()
                     .filter(group -> group.name.equals(started.group()))
                     .forEach(group -> rebuilders.add(group.agent(started.member())));
-        }
-        if (rebuilders.size() > RebuildFaults.LIMITS.maxConcurrent()) {
-            throw violation(REBUILDS_LIMITED, rebuilders.size() + " automatic rebuilds are running");
+            // The entry's limit includes the slots that LOG_OUTDATED keeps from being released.
+            if (rebuilders.size() > started.limits().maxConcurrent()) {
+                throw violation(REBUILDS_LIMITED, rebuilders.size() + " automatic rebuilds are running");
+            }
         }
     }
 

@@ -265,6 +265,11 @@ final class MemberCommands {
         if (!(group.phase() instanceof Phase.Steady)) {
             return SwitchoverInitiator.rejectInProgress(group);
         }
+        if (member.holdsRebuildSlot()) {
+            return CommandOutcome.rejected(command.member()
+                    + " is being rebuilt automatically (wait until that attempt has ended; see hactl why "
+                    + group.name() + ", rule REBUILD_STOPPED)");
+        }
         if (lastReport == null || !snapshot.isInState(ServerState.RUNNING, command.member())) {
             return CommandOutcome.rejected(command.member() + " cannot be rebuilt: "
                     + (lastReport == null

@@ -9,6 +9,7 @@ import org.haarbiter.master.core.rules.CommandOutcome;
 import org.haarbiter.master.core.rules.SwitchoverInitiator;
 import org.haarbiter.master.core.rules.Verdict;
 import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.MemberEntries;
 import org.haarbiter.master.core.state.Phase;
 import org.jspecify.annotations.Nullable;
@@ -41,6 +42,13 @@ final class MoveCommands {
         if (!SwitchoverInitiator.isPrimaryHealthy(snapshot, group)) {
             return CommandOutcome.rejected(
                     "the primary of group '" + group.name() + "' is unhealthy (hactl why " + group.name() + ")");
+        }
+        for (Member member : group.members().values()) {
+            if (member.holdsRebuildSlot()) {
+                return CommandOutcome.rejected(member.name()
+                        + " is being rebuilt automatically, which would not move with the group (wait until that attempt has ended; see hactl why "
+                        + group.name() + ", rule REBUILD_STOPPED)");
+            }
         }
         String override = activeOverride(snapshot, group.maintenance());
         if (override != null) {

@@ -85,7 +85,8 @@ public final class RebuildRules {
                                 member.name(),
                                 null,
                                 donor,
-                                new RebuildStarted.Limits(limits.maxConcurrent(), limits.slotMibPerSecond()),
+                                new RebuildStarted.Limits(
+                                        limits.maxConcurrent() + abandonedSlots(snapshot), limits.slotMibPerSecond()),
                                 Rule.MEMBER_REBUILD.actor(),
                                 cause,
                                 snapshot.evidence(),
@@ -142,8 +143,9 @@ public final class RebuildRules {
         if (report.eligibility().unsupportedMode() != null) {
             return "its server cannot be managed";
         }
-        if (member.autoRebuild() != null && find(report, ProblemCode.REBUILD_INCOMPLETE) != null) {
-            // An earlier attempt has saved its errant transactions and erased its data.
+        if (find(report, ProblemCode.REBUILD_INCOMPLETE) != null) {
+            // An earlier rebuild has saved its errant transactions and erased its data. A new adoption has no record of
+            // that.
             return null;
         }
         boolean unverifiedTruncation = find(report, ProblemCode.TRUNCATION_UNVERIFIED) != null;
@@ -308,7 +310,7 @@ public final class RebuildRules {
 
     /** Why the group must wait for the rebuilds of other groups; null if a slot is free for it. */
     private static @Nullable String queuedReason(GroupSnapshot snapshot) {
-        int inUse = AutoRebuild.slotsInUse(snapshot.state());
+        int inUse = AutoRebuild.slotsInUse(snapshot.state()) - abandonedSlots(snapshot);
         int free = snapshot.timeouts().rebuilds().maxConcurrent() - inUse;
         if (free <= 0) {
             return "the rebuild is queued: " + inUse
@@ -326,6 +328,34 @@ public final class RebuildRules {
             }
         }
         return null;
+    }
+
+    /**
+     * The number of slots without a known transfer that {@link Rule#LOG_OUTDATED} keeps from being released. They are not counted instead,
+     * because nothing may be logged for a group whose log may be outdated.
+     */
+    private static int abandonedSlots(GroupSnapshot snapshot) {
+        if (snapshot.nowNanos() - snapshot.leadership().leaderSinceNanos() < stallNanos(snapshot)) {
+            return 0;
+        }
+        int count = 0;
+        for (Group group : snapshot.state().groups().values()) {
+            for (Member member : group.members().values()) {
+                if (member.holdsRebuildSlot()
+                        && isAbandoned(snapshot.snapshotOf().apply(group.name()), member.name())) {
+                    count++;
+                }
+            }
+        }
+        return count;
+    }
+
+    private static boolean isAbandoned(GroupSnapshot snapshot, String member) {
+        ReceivedReport lastReport = snapshot.reportOf(member);
+        boolean transferring = lastReport != null
+                && snapshot.nanosSinceHeartbeat(member) < stallNanos(snapshot)
+                && find(lastReport.report(), ProblemCode.REBUILD_IN_PROGRESS) != null;
+        return !transferring && Rule.LOG_OUTDATED.check(snapshot) instanceof Verdict.Block;
     }
 
     /** A group that an earlier rule blocks would keep the slot from the others without ever using it. */

@@ -445,7 +445,7 @@ public final class MemberEntries {
         /**
          * The limits are in the entry, because every master must apply it alike, whatever its settings are.
          *
-         * @param maxConcurrent the number of the fleet's slots
+         * @param maxConcurrent the number of the fleet's slots, plus those that are abandoned but cannot be released
          * @param maxMibPerSecond the bandwidth of this rebuild; 0 for no limit
          */
         public record Limits(int maxConcurrent, int maxMibPerSecond) {}
