@@ -36,9 +36,11 @@ import org.haarbiter.agent.engine.ErrantTransactions;
 import org.haarbiter.agent.engine.FollowRequest;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.PromoteRequest;
+import org.haarbiter.agent.engine.RebuildOptions;
 import org.haarbiter.agent.engine.ServerCommands;
 import org.haarbiter.agent.engine.ServerTimeouts;
 import org.haarbiter.agent.engine.mysql.MariadbEngine;
+import org.haarbiter.agent.engine.mysql.MysqlEngine;
 import org.haarbiter.agent.engine.mysql.client.ExternalChannelSettings;
 import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
 import org.haarbiter.agent.engine.mysql.client.RebuildSettings;
@@ -1005,6 +1007,22 @@ abstract class SqlContract extends EngineContract<SqlServer> {
      * A deadlock: the end of the rebuild waits for commits, the commits wait for a replica, and the only replica waits
      * for the rebuild.
      */
+    @Test
+    void stoppedAutomaticRebuildErasesNothing() throws Exception {
+        startDivergedGroup();
+        EngineNode<SqlServer> oldPrimary = nodes.get(0);
+        // MariaDB reports progress before it erases anything, and MySQL only afterwards.
+        AtomicBoolean stopped = new AtomicBoolean(oldPrimary.engine instanceof MysqlEngine);
+        assertThatThrownBy(() -> oldPrimary.engine.rebuild(
+                        nodes.get(1).server.address(),
+                        new RebuildOptions(500, () -> !stopped.get()),
+                        (stage, done, total) -> stopped.set(true),
+                        REBUILD_TIMEOUT))
+                .hasMessageContaining("stopped the rebuild before it erased anything");
+        assertThat(oldPrimary.awaitState(ServerState.RUNNING).rebuilding()).isFalse();
+        assertThat(rows(oldPrimary)).contains(107L);
+    }
+
     @Test
     void waitingCommitsDoNotBlockRebuildOfOnlyReplica() throws Exception {
         startLosslessGroup(2);
