@@ -50,6 +50,7 @@ public final class SiteReturnScenario {
     private final List<LoadedGroup> groups = new ArrayList<>();
     private final Map<String, List<Sample>> received = new TreeMap<>();
     private final List<String> violations = new ArrayList<>();
+    private long returnedAtMillis;
 
     private SiteReturnScenario(TestCluster cluster, Consumer<String> out) {
         this.cluster = cluster;
@@ -169,6 +170,7 @@ public final class SiteReturnScenario {
     private void returnSite() throws IOException {
         cluster.topology().network().healAll();
         long returnedNanos = System.nanoTime();
+        returnedAtMillis = System.currentTimeMillis();
         out.accept("site north is back");
         List<LoadedGroup> pending = new ArrayList<>(groups);
         Polling.await("every group has all its members", TIMEOUT)
@@ -230,8 +232,14 @@ public final class SiteReturnScenario {
         List<String> rebuiltGroups = new ArrayList<>();
         for (EventView event : events) {
             String member = event.details().getOrDefault("member", "");
-            if (event.kind().startsWith("rebuild-")) {
-                out.accept(event.actor() + ": " + event.message());
+            if (event.kind().startsWith("rebuild-")
+                    || (event.kind().equals("member-rejoined") && running.contains(member))) {
+                out.accept(String.format(
+                        Locale.ROOT,
+                        "%5.1f s  %s: %s",
+                        (event.timestampMillis() - returnedAtMillis) / 1e3,
+                        event.actor(),
+                        event.message()));
             }
             if (event.kind().equals("rebuild-started")) {
                 check(running.isEmpty(), member + " was rebuilt at the same time as " + running);
