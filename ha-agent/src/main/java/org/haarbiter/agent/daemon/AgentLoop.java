@@ -415,7 +415,7 @@ public final class AgentLoop implements AutoCloseable {
                 peers.broadcast(request);
             }
             nextHeartbeatNanos = Math.max(nextHeartbeatNanos + toNanos(timing.heartbeatIntervalMillis()), now);
-            if (core.isProbeDue() && nextStallProbeNanos == Long.MAX_VALUE) {
+            if (core.isProbeDue()) {
                 probe();
             }
         }
@@ -443,7 +443,9 @@ public final class AgentLoop implements AutoCloseable {
             nextStallProbeNanos = now + intervalNanos;
         } else if (now >= nextStallProbeNanos) {
             nextStallProbeNanos = now + intervalNanos;
-            probe();
+            if (!probing) {
+                startProbe(true);
+            }
         }
     }
 
@@ -477,8 +479,18 @@ public final class AgentLoop implements AutoCloseable {
     private void probe() {
         if (probing) {
             probeAgain = true;
-            return;
+        } else {
+            startProbe(false);
         }
+    }
+
+    /**
+     * Starts a probe.
+     *
+     * @param stallCheck true to discard the result if the server's status is unchanged. The primary must not report
+     *     newer positions than its replicas do, or under load no replica would ever be seen to have caught up
+     */
+    private void startProbe(boolean stallCheck) {
         probing = true;
         int stallTimeoutMillis = core.stallProbeIntervalNanos() == 0 ? 0 : timing.suspicionTimeoutMillis();
         probeExecutor.execute(() -> {
@@ -486,7 +498,7 @@ public final class AgentLoop implements AutoCloseable {
             Observation observation = observe(stallTimeoutMillis);
             post(() -> {
                 probing = false;
-                if (observation != null) {
+                if (observation != null && !(stallCheck && core.hasSameStatus(observation))) {
                     core.onObservation(observation, startNanos);
                     logReachability();
                     probed = true;
