@@ -64,7 +64,7 @@ sql_options=(--datadir="$data" --socket="$data/mysql.sock" --pid-file=/tmp/mysql
 case ${1:-} in
   mysql)
     if is_new; then
-      accounts 'CONNECTION_ADMIN, SYSTEM_VARIABLES_ADMIN, REPLICATION_SLAVE_ADMIN, REPLICATION CLIENT, SERVICE_CONNECTION_ADMIN, SYSTEM_USER, RELOAD, CLONE_ADMIN' \
+      accounts 'CONNECTION_ADMIN, SYSTEM_VARIABLES_ADMIN, REPLICATION_SLAVE_ADMIN, REPLICATION CLIENT, SERVICE_CONNECTION_ADMIN, SYSTEM_USER, RELOAD, CLONE_ADMIN, XA_RECOVER_ADMIN' \
         'REPLICATION SLAVE, BACKUP_ADMIN' >/tmp/accounts.sql
       mysqld --no-defaults --initialize-insecure --datadir="$data" --secure-file-priv=NULL --init-file=/tmp/accounts.sql
       rm /tmp/accounts.sql "$data/.initializing"

@@ -169,7 +169,7 @@ UNIT
   systemctl start mysql-community
   mariadb --socket=/run/mysql/mysqld.sock -e 'SET GLOBAL super_read_only=0'
   accounts /run/mysql/mysqld.sock 'CONNECTION_ADMIN, SYSTEM_VARIABLES_ADMIN, REPLICATION_SLAVE_ADMIN, REPLICATION CLIENT,
-    SERVICE_CONNECTION_ADMIN, SYSTEM_USER, RELOAD, CLONE_ADMIN'
+    SERVICE_CONNECTION_ADMIN, SYSTEM_USER, RELOAD, CLONE_ADMIN, XA_RECOVER_ADMIN'
   mariadb --socket=/run/mysql/mysqld.sock -e 'SET GLOBAL super_read_only=1'
   sql_agent mysql a 127.0.0.1:3307 7405 /run/mysql/mysqld.sock /var/lib/mysql-community
 }

@@ -259,7 +259,9 @@ public final class AgentCore {
     /** True if the observation shows the same process in the same state as the last one, whatever its position. */
     public boolean hasSameStatus(Observation observation) {
         Observation last = lastObservation;
-        return last != null && last.server().equals(observation.server()) && last.rebuilding() == observation.rebuilding();
+        return last != null
+                && last.server().equals(observation.server())
+                && last.rebuilding() == observation.rebuilding();
     }
 
     private boolean isSteady() {

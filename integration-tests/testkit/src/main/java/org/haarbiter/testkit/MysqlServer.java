@@ -17,7 +17,7 @@ public final class MysqlServer extends ChildSqlServer {
             + "GRANT ALL ON *.* TO 'root'@'%' WITH GRANT OPTION;\n"
             + TestAccount.AGENT.createUserSql()
             + "GRANT CONNECTION_ADMIN, SYSTEM_VARIABLES_ADMIN, REPLICATION_SLAVE_ADMIN, REPLICATION CLIENT, SYSTEM_USER,"
-            + " SERVICE_CONNECTION_ADMIN, CLONE_ADMIN, RELOAD, EVENT, SET_ANY_DEFINER ON *.* TO 'ha_agent'@'%';\n"
+            + " SERVICE_CONNECTION_ADMIN, CLONE_ADMIN, XA_RECOVER_ADMIN, RELOAD, EVENT, SET_ANY_DEFINER ON *.* TO 'ha_agent'@'%';\n"
             + "GRANT SELECT ON performance_schema.* TO 'ha_agent'@'%';\n"
             + "GRANT SELECT ON mysql.* TO 'ha_agent'@'%';\n"
             + TestAccount.REPLICATION.createUserSql()

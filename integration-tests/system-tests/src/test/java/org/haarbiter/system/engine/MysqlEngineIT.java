@@ -9,7 +9,9 @@ import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.sql.Connection;
 import java.sql.SQLException;
+import java.sql.Statement;
 import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -21,6 +23,7 @@ import org.haarbiter.agent.engine.mysql.MysqlEngine;
 import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.Severity;
 import org.haarbiter.system.RootPrivileges;
 import org.haarbiter.testkit.MysqlServer;
@@ -48,6 +51,28 @@ class MysqlEngineIT extends SqlContract {
                     "SET GLOBAL super_read_only=1");
         }
         return group;
+    }
+
+    /** A prepared XA transaction locks its tables, which the clone must drop. */
+    @Test
+    void preparedXaTransactionDoesNotBlockRebuild() throws Exception {
+        startDivergedGroup();
+        EngineNode<SqlServer> oldPrimary = nodes.get(0);
+        try (Connection root = oldPrimary.server.connectAsRoot();
+                Statement statement = root.createStatement()) {
+            for (String sql : List.of(
+                    "SET GLOBAL super_read_only=0",
+                    "XA START 'order','branch',7",
+                    "INSERT INTO app.writes (id) VALUES (4711)",
+                    "XA END 'order','branch',7",
+                    "XA PREPARE 'order','branch',7")) {
+                statement.execute(sql);
+            }
+        }
+        fence(oldPrimary);
+        oldPrimary.engine.rebuild(nodes.get(1).server.address(), (stage, done, total) -> {}, REBUILD_TIMEOUT);
+        oldPrimary.awaitState(ServerState.RUNNING);
+        assertThat(rows(oldPrimary)).isEqualTo(rows(nodes.get(1)));
     }
 
     /** On shutdown the server acknowledges all waiting commits, unless conf/mysql-stop.conf intervenes first. */

@@ -99,8 +99,9 @@ public enum SqlDialect {
         String grant = "GRANT " + String.join(", ", agentPrivileges());
         return switch (this) {
             case MYSQL ->
-                grant + ", CLONE_ADMIN ON *.* TO " + account + "; GRANT SELECT ON performance_schema.* TO " + account
-                        + "; GRANT SELECT ON mysql.* TO " + account;
+                grant + ", CLONE_ADMIN, XA_RECOVER_ADMIN ON *.* TO " + account
+                        + "; GRANT SELECT ON performance_schema.* TO " + account + "; GRANT SELECT ON mysql.* TO "
+                        + account;
             case MARIADB -> grant + " ON *.* TO " + account + "; GRANT SELECT ON mysql.* TO " + account;
         };
     }

@@ -82,6 +82,8 @@ public final class MysqlClone {
     /** True if an earlier attempt may have dropped the data. */
     private boolean previouslyStarted;
 
+    private boolean xaRolledBack;
+
     /** The changes to replication that a clone requires of the engine. */
     public interface ReplicationControl {
         /** Stops replication permanently. Only for a server whose data is about to be replaced. */
@@ -235,6 +237,34 @@ public final class MysqlClone {
         }
     }
 
+    /** A prepared XA transaction keeps its table locks across restarts, so the clone could never drop those tables. */
+    private void rollBackPreparedXa(MysqlConnection session) throws MysqlException {
+        QueryResult prepared;
+        try {
+            prepared =
+                    session.run("XA RECOVER CONVERT XID", statementDeadline()).get(0);
+        } catch (MysqlException e) {
+            if (e.kind() != MysqlException.Kind.REJECTED) {
+                throw e;
+            }
+            LOG.warn(
+                    "{}: cannot list prepared XA transactions, which would block the clone: {}. Grant XA_RECOVER_ADMIN to the agent's account.",
+                    operation,
+                    e.getMessage());
+            return;
+        }
+        for (int i = 0; i < prepared.size(); i++) {
+            // The data is 0x, followed by the global ID and the branch qualifier in hexadecimal.
+            String hex = prepared.text(i, "data").substring(2);
+            int split = 2 * (int) prepared.number(i, "gtrid_length", 0);
+            xaRolledBack = true;
+            session.run(
+                    "SET SESSION sql_log_bin=0; XA ROLLBACK X'" + hex.substring(0, split) + "',X'"
+                            + hex.substring(split) + "'," + prepared.number(i, "formatID", 1),
+                    statementDeadline());
+        }
+    }
+
     /** Runs the clone. Returns when the server has all the data and is exiting, or has exited, to restart with it. */
     private void runClone(MysqlConnection session) throws EngineException, MysqlException {
         String sslClause = settings.replicationTls().mode() == ReplicationTls.Mode.VERIFIED ? " REQUIRE SSL" : "";
@@ -248,6 +278,7 @@ public final class MysqlClone {
         }
         try {
             session.run("SET GLOBAL offline_mode=1, GLOBAL super_read_only=0, GLOBAL read_only=0", statementDeadline());
+            rollBackPreparedXa(session);
         } catch (MysqlException e) {
             throw handleFailure(String.valueOf(e.getMessage()));
         }
@@ -336,7 +367,9 @@ public final class MysqlClone {
             session.run("SET GLOBAL super_read_only=1", statementDeadline());
             List<QueryResult> results = session.run(STAGES_SQL + ";SELECT @@global.gtid_executed", statementDeadline());
             QueryResult stages = results.get(0);
-            boolean dropped = previouslyStarted || !results.get(1).text(0, 0).equals(gtidsBeforeClone);
+            boolean dropped = previouslyStarted
+                    || xaRolledBack
+                    || !results.get(1).text(0, 0).equals(gtidsBeforeClone);
             for (int i = 0; i < stages.size(); i++) {
                 dropped |= stages.text(i, 0).equals("DROP DATA")
                         && !stages.text(i, 1).equals("Not Started");
