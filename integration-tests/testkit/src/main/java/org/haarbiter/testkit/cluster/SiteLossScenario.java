@@ -1,12 +1,12 @@
 package org.haarbiter.testkit.cluster;
 
+import org.haarbiter.common.settings.SettingsReader;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.sql.SQLException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.TreeMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
@@ -53,7 +53,9 @@ public final class SiteLossScenario {
             throws IOException, SQLException, InterruptedException, ExecutionException {
         TestClusterSpec spec = new TestClusterSpec(
                 TestClusterSpec.Engine.MARIADB, 2, workDir, false, 3, profile, "lossless", masterSettings);
-        Timing timing = Timing.Profile.valueOf(profile.toUpperCase(Locale.ROOT)).timing();
+        // On loopback the lost hosts answer every probe, and the probes of hundreds of agents would saturate the machine.
+        Timing timing = SettingsReader.text("timing", "profile: " + profile + "\nsuspicion-timeout-millis: 0")
+                .read(Timing::read);
         try (TestCluster cluster = TestCluster.open(spec);
                 InMemoryGroups shards = new InMemoryGroups(cluster, groups, timing)) {
             awaitAll(
