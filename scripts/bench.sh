@@ -9,7 +9,7 @@ usage() {
 usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasticsearch]
                                  [--fault kill|hang|partition|power-loss|switchover] [--client dns|vip|any|sentinel] [--members N] [--rate WRITES_PER_SECOND] [--wait REPLICAS]
                                  [--profile fast|normal|wan] [--warm] [--nodes N] [--embedded-dns] [--baseline script|containers] [--watchers N] [--json]
-       scripts/bench.sh peers [--peer NAME,...] [--engine mysql|redis] [--settings NAME,...] [--fault kill,hang,partition] [--runs N]
+       scripts/bench.sh peers [--peer NAME,...] [--engine mysql|redis] [--settings NAME,...] [--fault kill,hang,partition,power-loss] [--runs N]
                               [--orchestrator PATH] [--results FILE [--report-only]] [--chart FILE] [--page FILE] [--json]
        scripts/bench.sh masters [--runs N] [--load-seconds N] [--profile fast|normal|wan] [--json]
        scripts/bench.sh idle [--engine mysql|mariadb] [--profile fast|normal|wan] [--shared GROUPS] [--settle SECONDS] [--seconds SECONDS] [--json]

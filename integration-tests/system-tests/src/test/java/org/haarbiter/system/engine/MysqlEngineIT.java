@@ -71,7 +71,9 @@ class MysqlEngineIT extends SqlContract {
         }
         String instance = oldPrimary.probe().instance();
         oldPrimary.server.restart();
-        oldPrimary.await("it has recovered", now -> now.state() == ServerState.RUNNING && !now.instance().equals(instance));
+        oldPrimary.await(
+                "it has recovered",
+                now -> now.state() == ServerState.RUNNING && !now.instance().equals(instance));
         fence(oldPrimary);
         oldPrimary.engine.rebuild(nodes.get(1).server.address(), (stage, done, total) -> {}, REBUILD_TIMEOUT);
         oldPrimary.awaitState(ServerState.RUNNING);

@@ -1,6 +1,5 @@
 package org.haarbiter.testkit.cluster;
 
-import org.haarbiter.common.settings.SettingsReader;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.sql.SQLException;
@@ -20,6 +19,7 @@ import org.haarbiter.common.api.GroupView;
 import org.haarbiter.common.api.StatusView;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.settings.SettingsReader;
 import org.haarbiter.common.settings.Timing;
 import org.haarbiter.testkit.Polling;
 import org.jspecify.annotations.Nullable;
@@ -53,7 +53,8 @@ public final class SiteLossScenario {
             throws IOException, SQLException, InterruptedException, ExecutionException {
         TestClusterSpec spec = new TestClusterSpec(
                 TestClusterSpec.Engine.MARIADB, 2, workDir, false, 3, profile, "lossless", masterSettings);
-        // On loopback the lost hosts answer every probe, and the probes of hundreds of agents would saturate the machine.
+        // On loopback the lost hosts answer every probe, and the probes of hundreds of agents would saturate the
+        // machine.
         Timing timing = SettingsReader.text("timing", "profile: " + profile + "\nsuspicion-timeout-millis: 0")
                 .read(Timing::read);
         try (TestCluster cluster = TestCluster.open(spec);
