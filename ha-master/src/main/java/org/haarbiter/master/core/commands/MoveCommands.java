@@ -49,6 +49,12 @@ final class MoveCommands {
                         + " is being rebuilt automatically, which would not move with the group (wait until that attempt has ended; see hactl why "
                         + group.name() + ", rule REBUILD_STOPPED)");
             }
+            ReceivedReport lastReport = snapshot.reportOf(member.name());
+            if (lastReport == null ? group.reusedBeyond(member.name()) != null : lastReport.hasReusedGtids(group)) {
+                return CommandOutcome.rejected(
+                        member.name()
+                                + " may have errant transactions under GTIDs that were reused, which the other cluster could not detect (rebuild it first)");
+            }
         }
         String override = activeOverride(snapshot, group.maintenance());
         if (override != null) {

@@ -94,6 +94,12 @@ public record ReceivedReport(
         return extra.isEmpty() ? applied.conflictsWith(shared) : extra;
     }
 
+    /** True if the group may have given some of this member's GTIDs to other transactions. Its position then proves nothing. */
+    public boolean hasReusedGtids(Group group) {
+        Position fork = group.reusedBeyond(report.member());
+        return fork != null && report.positionKind() == group.positionKind() && !fork.covers(received);
+    }
+
     /** The Redis Cluster status that arrived last among these reports; null if none has one. */
     public static @Nullable ShardStatus latestShardStatus(Stream<ReceivedReport> reports) {
         return reports.filter(lastReport -> lastReport.report().server().shard() != null)

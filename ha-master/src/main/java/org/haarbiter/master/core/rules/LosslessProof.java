@@ -202,6 +202,7 @@ final class LosslessProof {
                     || member.name().equals(group.primary())
                     || member.status() == MembershipStatus.IN_SYNC
                     || lastReport.report().rebuilding()
+                    || lastReport.hasReusedGtids(group)
                     || !lastReport.isFenced(group.epoch())
                     || lastReport.report().sealedEpoch() != group.epoch()
                     || !(lastReport.report().historyComplete() || positionsConclusive)
@@ -250,7 +251,11 @@ final class LosslessProof {
             if (mayBeClone(snapshot, lastReport)) {
                 return null;
             }
-            all.add(lastReport);
+            // Up to its fork, it has nothing beyond the minimum position. The group has already continued without the
+            // rest.
+            if (!lastReport.hasReusedGtids(group)) {
+                all.add(lastReport);
+            }
         }
         List<ReceivedReport> covering = covering(snapshot, all, all);
         List<ReceivedReport> newest = (covering.isEmpty() ? withAllAcknowledgedWrites(snapshot, all) : covering)

@@ -124,6 +124,10 @@ public record Remedy(String text, String command) {
                 candidates.add(lastReport);
             }
         }
+        // A member with reused GTIDs only seems to be ahead.
+        if (group != null && !candidates.stream().allMatch(lastReport -> lastReport.hasReusedGtids(group))) {
+            candidates.removeIf(lastReport -> lastReport.hasReusedGtids(group));
+        }
         // With these engines, a restarted server's position is not comparable with the others'.
         boolean incomparable = group != null && group.positionKind().resyncsAutomatically() && !candidates.isEmpty();
         ReceivedReport newest = null;

@@ -1,6 +1,7 @@
 package org.haarbiter.master.core.state;
 
 import java.util.List;
+import java.util.stream.Stream;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.common.model.position.PositionKind;
 
@@ -16,6 +17,14 @@ public record Fork(String position, List<String> writers, boolean reused) {
     /** Copies the list. */
     public Fork {
         writers = List.copyOf(writers);
+    }
+
+    /** This fork for a member that may have received transactions of these servers too. */
+    Fork withWriters(List<String> others) {
+        return new Fork(
+                position,
+                Stream.concat(writers.stream(), others.stream()).distinct().toList(),
+                reused);
     }
 
     /** This fork once a server has been selected to continue from the target position. An empty ID is an unknown server. */

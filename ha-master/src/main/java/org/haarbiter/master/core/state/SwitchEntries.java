@@ -6,6 +6,7 @@ import static org.haarbiter.master.core.state.Entries.event;
 import static org.haarbiter.master.core.state.Entries.steadyGroup;
 
 import java.util.Collections;
+import java.util.List;
 import java.util.Objects;
 import java.util.SortedMap;
 import java.util.SortedSet;
@@ -431,7 +432,11 @@ public final class SwitchEntries {
             String minPosition = current.committedPart(target).toString();
             WriterHistory history = next.history().writerHistory();
             if (current.positionKind().gtidBased()) {
-                history = history.withForks(diverged, candidate, writerId, target, current.positionKind());
+                List<String> rebuilding = current.members().values().stream()
+                        .filter(member -> member.donor() != null)
+                        .map(Member::name)
+                        .toList();
+                history = history.withForks(diverged, rebuilding, candidate, writerId, target, current.positionKind());
             }
             next = next.withPrimary(
                             candidate,

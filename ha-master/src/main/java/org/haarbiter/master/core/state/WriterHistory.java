@@ -83,13 +83,20 @@ public record WriterHistory(
     /**
      * Records a fork for each member that a switch leaves behind, and updates the earlier ones. Call before {@link #withCandidate}.
      *
+     * @param rebuilding the members that may have cloned transactions of the latest writers since their fork
      * @param writer the candidate's server ID
      * @param target the candidate's position, a GTID set
      */
     WriterHistory withForks(
-            Set<String> leftBehind, String candidate, String writer, Position target, PositionKind kind) {
+            Set<String> leftBehind,
+            List<String> rebuilding,
+            String candidate,
+            String writer,
+            Position target,
+            PositionKind kind) {
         TreeMap<String, Fork> updated = new TreeMap<>(forks);
         updated.remove(candidate);
+        rebuilding.forEach(member -> updated.computeIfPresent(member, (name, fork) -> fork.withWriters(writers)));
         leftBehind.forEach(member -> updated.putIfAbsent(member, new Fork(target.toString(), writers, false)));
         updated.replaceAll((member, fork) -> fork.withCandidate(writer, target, kind));
         return new WriterHistory(writers, lastWritable, diverged, unproved, updated);
