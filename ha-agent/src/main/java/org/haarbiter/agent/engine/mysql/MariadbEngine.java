@@ -138,7 +138,7 @@ public final class MariadbEngine extends SqlEngine {
     @Override
     public String probeSql() {
         return "SELECT @@server_id, @@version, @@global.read_only, @@global.gtid_slave_pos, @@global.gtid_binlog_state,"
-                + " @@global.event_scheduler";
+                + " @@global.event_scheduler, @@thread_handling";
     }
 
     @Override
@@ -149,7 +149,8 @@ public final class MariadbEngine extends SqlEngine {
                 rows.text(0, 1),
                 rows.text(0, 2).equals("0"),
                 preparer().unloggedGtids().correct(union(parse(rows.text(0, 3)), parse(rows.text(0, 4)))),
-                purged);
+                purged,
+                rows.text(0, 6));
     }
 
     /** Reads the purged GTIDs: the oldest binary log starts with the newest GTIDs of the purged logs before it. */

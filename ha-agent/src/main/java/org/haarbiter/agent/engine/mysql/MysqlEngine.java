@@ -128,7 +128,7 @@ public final class MysqlEngine extends SqlEngine {
     @Override
     public String probeSql() {
         return "SELECT @@server_uuid, @@version, @@global.read_only, @@global.offline_mode, @@global.gtid_executed,"
-                + " @@global.gtid_purged";
+                + " @@global.gtid_purged, @@thread_handling";
     }
 
     @Override
@@ -139,7 +139,8 @@ public final class MysqlEngine extends SqlEngine {
                 rows.text(0, 1),
                 writable,
                 MysqlGtidSet.parse(rows.text(0, 4)),
-                MysqlGtidSet.parse(rows.text(0, 5)).toString());
+                MysqlGtidSet.parse(rows.text(0, 5)).toString(),
+                rows.text(0, 6));
     }
 
     @Override

@@ -47,6 +47,7 @@ final class SqlProbe implements ServerProbe<ServerProcess> {
     private boolean identified;
 
     private boolean serverWasAbsent;
+    private boolean threadPool;
 
     /** Why the server's version is not supported; null if it is, or before the first login. */
     private @Nullable String versionRejection;
@@ -288,6 +289,7 @@ final class SqlProbe implements ServerProbe<ServerProcess> {
         } catch (MysqlException e) {
             throw toProbeException(e);
         }
+        threadPool = !probe.threadHandling().equals("one-thread-per-connection");
         monitor.recordWritable(probe.writable());
         return probeListener.onResponse(probe, deadlineNanos);
     }
@@ -326,11 +328,11 @@ final class SqlProbe implements ServerProbe<ServerProcess> {
         return last.source() == null ? -1 : probeListener.sourceLastSeenMillis();
     }
 
-    /** Behind a proxy, the request may not have reached the server. */
+    /** Behind a proxy, the request may not have reached the server. A thread pool may queue it while all workers sleep. */
     @Override
     public boolean maySleep() {
         ServerProcess current = monitor.server();
-        return current == null || current.isIndirect();
+        return current == null || current.isIndirect() || threadPool;
     }
 
     @Override

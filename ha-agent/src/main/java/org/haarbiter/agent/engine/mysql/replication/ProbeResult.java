@@ -7,5 +7,7 @@ import org.haarbiter.common.model.position.Position;
  *
  * @param applied the transactions executed on this server
  * @param purged the applied transactions that are no longer in the binary logs
+ * @param threadHandling the server's {@code thread_handling}
  */
-public record ProbeResult(String serverId, String version, boolean writable, Position applied, String purged) {}
+public record ProbeResult(
+        String serverId, String version, boolean writable, Position applied, String purged, String threadHandling) {}
