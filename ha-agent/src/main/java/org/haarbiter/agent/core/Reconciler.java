@@ -68,7 +68,7 @@ final class Reconciler {
     /** True if the current automatic attempt has had its one rebuild. A retry needs a slot and a backoff, so it is left to the leader. */
     private boolean rebuildAttempted;
 
-    /** True if the server has been rebuilt since it was last a primary or replica. */
+    /** True if the latest rebuild succeeded, and the server has not been a primary or replica since. */
     private boolean rebuilt;
 
     /** True if {@link Step.ServeReplicas} has succeeded since the last seal. */
@@ -131,7 +131,7 @@ final class Reconciler {
     /** True if a rebuild is running or pending. The server's data is then untrusted, regardless of its position. */
     boolean isRebuilding(@Nullable Goal goal) {
         return runningStep instanceof Step.Rebuild
-                || (goal != null && goal.role() == TargetRole.REBUILT && !isRebuilt());
+                || (goal != null && goal.role() == TargetRole.REBUILT && !isRebuilt(goal));
     }
 
     /** True if no step is running and the last step did not fail. */
@@ -389,11 +389,13 @@ final class Reconciler {
     }
 
     /**
-     * True if the server needs no further rebuild. Agents never rebuild an Elasticsearch cluster: an operator restores
+     * True if the server needs no further rebuild. One from an earlier epoch does not count: it may have copied transactions that a
+     * failover discarded, and whose GTIDs were reused. Agents never rebuild an Elasticsearch cluster: an operator restores
      * it, and its position shows when it is complete.
      */
-    private boolean isRebuilt() {
-        return rebuilt || capabilities.positionKind().streamed();
+    private boolean isRebuilt(Goal goal) {
+        return (rebuilt && rebuiltEpoch == goal.epoch())
+                || capabilities.positionKind().streamed();
     }
 
     private @Nullable Step donorStep(Goal goal) {
@@ -436,7 +438,7 @@ final class Reconciler {
         }
         Position received = capabilities.positionKind().parse(server.received());
         String primaryPosition = Objects.requireNonNullElse(goal.primaryPosition(), "");
-        boolean complete = isRebuilt()
+        boolean complete = isRebuilt(goal)
                 && !server.rebuilding()
                 && capabilities.positionKind().parse(primaryPosition).covers(received)
                 && capabilities.positionKind().parse(server.applied()).covers(received)
@@ -515,6 +517,7 @@ final class Reconciler {
         if (step instanceof Step.Rebuild) {
             rebuildNotBeforeNanos = nowNanos + AgentTimeouts.nanos(timeouts.rebuildRetryMillis());
             rebuiltEpoch = step.epoch();
+            rebuilt = problem == null;
         }
         failure = commandFailure(problem);
         if (problem == null) {
@@ -545,7 +548,6 @@ final class Reconciler {
                 lastFollow = step;
                 movedSource = movedDuringStep ? movedSource : null;
             }
-            case REBUILD -> rebuilt = true;
             case FINISH_PROMOTION -> state = state.afterPromotionFinished(step.epoch());
             case FENCE -> {
                 state = state.afterFence(runningStep instanceof Step.Promote);
@@ -560,7 +562,7 @@ final class Reconciler {
                 awaitConfirmation(step, nowNanos);
             }
             case SERVE_REPLICAS -> servingReplicas = true;
-            case KILL, ELECT, DISCONNECT_CLIENTS -> {}
+            case KILL, ELECT, DISCONNECT_CLIENTS, REBUILD -> {}
         }
     }
 

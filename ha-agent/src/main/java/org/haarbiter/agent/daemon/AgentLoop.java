@@ -694,7 +694,7 @@ public final class AgentLoop implements AutoCloseable {
             }
             engine.rebuild(
                     step.donor(),
-                    new RebuildOptions(step.maxMibPerSecond(), () -> step.mayErase(latestGoal)),
+                    new RebuildOptions(step.epoch(), step.maxMibPerSecond(), () -> step.mayErase(latestGoal)),
                     (stage, done, total) -> rebuildProgress = "Rebuilding from " + step.donor() + ": " + stage + ", "
                             + (done >> 20) + (total < 0 ? "" : " of " + (total >> 20)) + " MB.",
                     REBUILD_TIMEOUT);

@@ -5,12 +5,13 @@ import java.util.function.BooleanSupplier;
 /**
  * The restrictions on a rebuild.
  *
+ * @param epoch the group's epoch. Data that was copied in another epoch is not reused
  * @param maxMibPerSecond the bandwidth limit of an automatic attempt, in MiB/s; 0 for an operator's rebuild, which has none
  * @param mayErase false if the leader has stopped the attempt; called on the rebuild's thread
  */
-public record RebuildOptions(int maxMibPerSecond, BooleanSupplier mayErase) {
+public record RebuildOptions(long epoch, int maxMibPerSecond, BooleanSupplier mayErase) {
     /** An operator's rebuild. */
-    public static final RebuildOptions MANUAL = new RebuildOptions(0, () -> true);
+    public static final RebuildOptions MANUAL = new RebuildOptions(0, 0, () -> true);
 
     /** True if the leader has started the rebuild, so that no operator may be watching it. */
     public boolean isAutomatic() {

@@ -35,8 +35,9 @@ public final class RebuildMarker {
      *
      * @param donor the donor's address; a placeholder if the file cannot be read
      * @param previousCloneId identifies the last clone that the server completed before this rebuild
+     * @param epoch the epoch in which a MySQL clone began, as a decimal number; empty for other markers
      */
-    public record Content(String donor, String previousCloneId) {}
+    public record Content(String donor, String previousCloneId, String epoch) {}
 
     /** Reads the marker left by a previous agent, if any. */
     public RebuildMarker(Path stateDirectory) {
@@ -48,13 +49,16 @@ public final class RebuildMarker {
     private @Nullable Content read() {
         try {
             List<String> lines = Files.readAllLines(file, StandardCharsets.UTF_8);
-            return new Content(lines.isEmpty() ? "?" : lines.get(0), lines.size() < 2 ? "?" : lines.get(1));
+            return new Content(
+                    lines.isEmpty() ? "?" : lines.get(0),
+                    lines.size() < 2 ? "?" : lines.get(1),
+                    lines.size() < 3 ? "" : lines.get(2));
         } catch (NoSuchFileException e) {
             return null;
         } catch (IOException e) {
             // Fail safe: treat an unreadable marker as present.
             LOG.error("cannot read {}, so the server's data is treated as incomplete: {}", file, e.toString());
-            return new Content("?", "?");
+            return new Content("?", "?", "");
         }
     }
 
@@ -110,23 +114,25 @@ public final class RebuildMarker {
 
     /** Durably writes the marker for a rebuild from this donor. */
     public void write(HostPort donor, String previousCloneId) throws IOException {
-        write(donor.toString(), previousCloneId);
+        write(new Content(donor.toString(), previousCloneId, ""));
     }
 
-    private void write(String donor, String previousCloneId) throws IOException {
+    /** Durably writes the marker. */
+    public void write(Content newContent) throws IOException {
         Files.createDirectories(directory);
-        DurableFiles.replace(file, donor + "\n" + previousCloneId + "\n");
-        content = new Content(donor, previousCloneId);
+        DurableFiles.replace(
+                file, newContent.donor() + "\n" + newContent.previousCloneId() + "\n" + newContent.epoch() + "\n");
+        content = newContent;
     }
 
     /** Durably writes the marker for a server whose log was reset while it was writable. */
     public void writeLogReset() throws IOException {
-        write(LOG_RESET, "?");
+        write(new Content(LOG_RESET, "?", ""));
     }
 
     /** Durably writes the marker for a server that may have kept transactions that were removed from its log. */
     public void writeUnverifiedTruncation() throws IOException {
-        write(UNVERIFIED_TRUNCATION, "?");
+        write(new Content(UNVERIFIED_TRUNCATION, "?", ""));
     }
 
     /** Removes the marker: the data is complete. */

@@ -23,10 +23,10 @@ class RebuildMarkerTest {
         assertThat(marker.content()).isNull();
         assertThat(marker.problem(false)).isNull();
         assertThat(marker.problem(true)).returns(ProblemCode.REBUILD_IN_PROGRESS, Problem::code);
-        marker.write(DONOR, "2026-01-02 03:04:05.678");
+        RebuildMarker.Content content = new RebuildMarker.Content(DONOR.toString(), "2026-01-02 03:04:05.678", "4");
+        marker.write(content);
         for (RebuildMarker instance : new RebuildMarker[] {marker, new RebuildMarker(state)}) {
-            assertThat(instance.content())
-                    .isEqualTo(new RebuildMarker.Content("10.0.1.22:3306", "2026-01-02 03:04:05.678"));
+            assertThat(instance.content()).isEqualTo(content);
             assertThat(instance.problem(false))
                     .returns(ProblemCode.REBUILD_INCOMPLETE, Problem::code)
                     .asString()

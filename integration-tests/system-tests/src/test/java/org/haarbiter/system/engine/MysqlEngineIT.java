@@ -74,6 +74,16 @@ class MysqlEngineIT extends SqlContract {
         oldPrimary.await(
                 "it has recovered",
                 now -> now.state() == ServerState.RUNNING && !now.instance().equals(instance));
+        String unlogged = "SET SESSION sql_log_bin=0";
+        String writable = "SET GLOBAL super_read_only=0";
+        oldPrimary.server.executeAsRoot(unlogged, writable, "REVOKE XA_RECOVER_ADMIN ON *.* FROM ha_agent");
+        fence(oldPrimary);
+        assertThatThrownBy(() -> oldPrimary.engine.rebuild(
+                        nodes.get(1).server.address(), (stage, done, total) -> {}, REBUILD_TIMEOUT))
+                .hasMessageContaining("grant XA_RECOVER_ADMIN to ha_agent");
+        oldPrimary.await("its data is not marked as incomplete", now -> !now.rebuilding());
+
+        oldPrimary.server.executeAsRoot(unlogged, writable, "GRANT XA_RECOVER_ADMIN ON *.* TO ha_agent");
         fence(oldPrimary);
         oldPrimary.engine.rebuild(nodes.get(1).server.address(), (stage, done, total) -> {}, REBUILD_TIMEOUT);
         oldPrimary.awaitState(ServerState.RUNNING);

@@ -55,6 +55,7 @@ public final class MysqlClone {
     private static final int NO_SUPERVISOR = 3707;
     private static final String BANDWIDTH = "clone_max_network_bandwidth";
 
+    private static final String PREPARED_XA_SQL = "XA RECOVER CONVERT XID";
     private static final String STATUS_SQL =
             "SELECT BEGIN_TIME, STATE, ERROR_NO, ERROR_MESSAGE, GTID_EXECUTED FROM performance_schema.clone_status";
     private static final String STAGES_SQL =
@@ -141,7 +142,7 @@ public final class MysqlClone {
             RebuildMarker.Content marker = rebuilds.marker().content();
             previouslyStarted = marker != null;
             if (marker == null
-                    || !marker.donor().equals(donor.toString())
+                    || !marker.equals(marker(marker.previousCloneId()))
                     || !lastClone.completedSince(marker.previousCloneId())) {
                 oldPid = local.pidOf(session, statementDeadline());
                 prepare(session);
@@ -183,6 +184,17 @@ public final class MysqlClone {
             throw new EngineException(
                     operation + ": the clone plugin is not loaded: add plugin_load_add=mysql_clone.so to the"
                             + " configuration file, on the donor too, and run: INSTALL PLUGIN clone SONAME 'mysql_clone.so'");
+        }
+        try {
+            session.run(PREPARED_XA_SQL, statementDeadline());
+        } catch (MysqlException e) {
+            if (e.kind() != MysqlException.Kind.REJECTED) {
+                throw e;
+            }
+            throw new EngineException(
+                    operation + ": cannot list prepared XA transactions, which would block the clone (" + e.getMessage()
+                            + "): grant XA_RECOVER_ADMIN to " + settings.agent().user(),
+                    e);
         }
         session.run("SET GLOBAL offline_mode=1; SET GLOBAL super_read_only=1", statementDeadline());
         replication.stopReplicationIfAny(operation, deadline);
@@ -228,9 +240,13 @@ public final class MysqlClone {
         }
     }
 
+    private RebuildMarker.Content marker(String previousBeginTime) {
+        return new RebuildMarker.Content(donor.toString(), previousBeginTime, Long.toString(options.epoch()));
+    }
+
     private void writeMarker(String previousBeginTime) throws EngineException {
         try {
-            rebuilds.marker().write(donor, previousBeginTime);
+            rebuilds.marker().write(marker(previousBeginTime));
         } catch (IOException e) {
             throw new EngineException(
                     operation + ": nothing was changed: cannot write to the state directory: " + e.getMessage(), e);
@@ -239,20 +255,7 @@ public final class MysqlClone {
 
     /** A prepared XA transaction keeps its table locks across restarts, so the clone could never drop those tables. */
     private void rollBackPreparedXa(MysqlConnection session) throws MysqlException {
-        QueryResult prepared;
-        try {
-            prepared =
-                    session.run("XA RECOVER CONVERT XID", statementDeadline()).get(0);
-        } catch (MysqlException e) {
-            if (e.kind() != MysqlException.Kind.REJECTED) {
-                throw e;
-            }
-            LOG.warn(
-                    "{}: cannot list prepared XA transactions, which would block the clone: {}. Grant XA_RECOVER_ADMIN to the agent's account.",
-                    operation,
-                    e.getMessage());
-            return;
-        }
+        QueryResult prepared = session.run(PREPARED_XA_SQL, statementDeadline()).get(0);
         for (int i = 0; i < prepared.size(); i++) {
             // The data is 0x, followed by the global ID and the branch qualifier in hexadecimal.
             String hex = prepared.text(i, "data").substring(2);
@@ -463,7 +466,7 @@ public final class MysqlClone {
         }
         throw new EngineException(operation + ": the server has not restarted after the clone (" + lastError
                 + "): start it manually, or with systemd or server.start-command; then request another rebuild, which"
-                + " reuses the clone");
+                + " reuses the clone unless the group has switched its primary");
     }
 
     private void startServer() throws EngineException {
