@@ -333,7 +333,7 @@ final class GroupTracker {
     }
 
     /** Since when every replica's heartbeats have arrived without a gap of half the heartbeat timeout; now during such a gap. */
-    long replicasHeardSinceNanos(Group group, long nowNanos) {
+    long replicasReportingSinceNanos(Group group, long nowNanos) {
         List<Member> replicas = group.replicas();
         return replicas.isEmpty() || replicas.stream().anyMatch(replica -> isGap(reports.get(replica.name()), nowNanos))
                 ? nowNanos
@@ -492,9 +492,8 @@ final class GroupTracker {
     /** Records that a lease was granted in response to a heartbeat that arrived at this time. */
     void recordLeaseGrant(String member, Goal goal, long arrivedNanos) {
         Group group = adopted;
-        // A shorter lease is recorded as a full one that began earlier. The first counts as full, because the member
-        // may
-        // still hold one from the arbiter cluster that the group has moved from.
+        // A shorter lease is recorded as a full one that began earlier. The first counts as full, because the
+        // member may still hold one from the arbiter cluster that the group has moved from.
         long shortenedNanos =
                 leaseGrantedNanos.containsKey(member) ? Timeouts.nanos(timeouts.leaseMillis() - goal.leaseMillis()) : 0;
         leaseGrantedNanos.merge(member, arrivedNanos - shortenedNanos, Math::max);

@@ -121,9 +121,9 @@ public final class LivenessTracker {
     }
 
     /**
-     * True if the primary has been silent for the heartbeat timeout while every replica's heartbeats arrived. If that holds
+     * True if the primary has sent no heartbeat for the heartbeat timeout while every replica's heartbeats arrived. If that holds
      * for masters in two sites, the links between the sites were up. One replica would not show that: each master may have
-     * heard a local one.
+     * seen only a local one.
      */
     private boolean isPrimaryLost(Group group, long nowNanos) {
         GroupTracker tracker = trackers.get(group.name());
@@ -131,7 +131,7 @@ public final class LivenessTracker {
         if (tracker == null || lastReport == null || nowNanos - lastReport.arrivedNanos() < heartbeatTimeoutNanos) {
             return false;
         }
-        long sinceNanos = Math.max(listeningSinceNanos(), tracker.replicasHeardSinceNanos(group, nowNanos));
+        long sinceNanos = Math.max(listeningSinceNanos(), tracker.replicasReportingSinceNanos(group, nowNanos));
         return nowNanos - sinceNanos >= heartbeatTimeoutNanos;
     }
 
