@@ -51,7 +51,7 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
   peers      Runs the arbiter and its peers on the same servers, with the same client and faults (needs root; about 40 minutes). The
              names are arbiter, sentinel, redis-cluster, mha, group-replication and orchestrator. Each peer runs at its defaults and
              tuned. Prints one table of outages, acknowledged writes lost and time with two writers, in which a peer that is not
-             installed is "not run". Exits with 1 if a run fails, or if the arbiter breaks a guarantee.
+             installed is "not run". Exits with 1 if a run fails, or if the arbiter cannot run or breaks a guarantee.
                --orchestrator PATH
                                 The orchestrator program, which is not installed for you.
                --settings NAME  defaults, tuned, or for Sentinel also tuned-min-replicas.
@@ -167,7 +167,18 @@ case $command in
       "$home/scripts/install-servers.sh" mysql-8 mha >&2 || say "continuing without the peers that could not be installed" >&2
     fi
     build >&2
-    run_java benchmarks org.haarbiter.bench.peers.PeersBench "$@"
+    # The benchmark runs in the checkout, and these paths are relative to the caller's directory.
+    arguments=()
+    while [ $# -gt 0 ]; do
+      if [[ $1 =~ ^--(orchestrator|results|chart|page)$ ]] && [ $# -gt 1 ]; then
+        arguments+=("$1" "$(realpath -m -- "$2")")
+        shift
+      else
+        arguments+=("$1")
+      fi
+      shift
+    done
+    run_java benchmarks org.haarbiter.bench.peers.PeersBench ${arguments[@]+"${arguments[@]}"}
     ;;
   masters)
     need_build_tools

@@ -56,7 +56,9 @@ class PeersPageTest {
                                         "",
                                         "{\"twoWritersMillis\": 9000, \"lost\": 7, \"twoWritersAtEnd\": true}"),
                                 result.formatted("hang", "must not replace a measurement", ""),
-                                result.formatted("partition", "not installed", ""))
+                                result.formatted("partition", "not installed", ""),
+                                result.formatted("power-loss", "", "{\"outageMillis\": 250}"),
+                                result.formatted("power-loss", "failed: unstable", ""))
                         + "]");
         Path page = Files.writeString(
                 directory.resolve("page.md"), "a\n\n| servers | system | settings | old |\n| old |\n\nb\n");
@@ -65,7 +67,7 @@ class PeersPageTest {
                 .isZero();
         assertThat(output.toString())
                 .endsWith(
-                        "| Redis 7 | P 1 | tuned | 1.5 s / 1,200 / 0 | no failover in 60 s / 7+ / 9.0 s+ | not run: not installed |\n");
+                        "| Redis 7 | P 1 | tuned | 1.5 s / 1,200 / 0 | no failover in 60 s / 7+ / 9.0 s+ | not run: not installed | failed: unstable |\n");
         assertThat(page).hasContent("a\n\n" + output + "\nb\n");
     }
 

@@ -25,6 +25,13 @@ record PeerResult(
         String notRun,
         List<Result> runs) {
 
+    /** The start of {@link #notRun} if the peer is installed, but a run failed. */
+    static final String FAILED = "failed: ";
+
+    boolean hasFailed() {
+        return notRun.startsWith(FAILED);
+    }
+
     /** Identifies the row. */
     String row() {
         return engine + " " + peer + " " + settings;
@@ -72,7 +79,9 @@ record PeerResult(
     }
 
     String text() {
-        return runs.isEmpty() ? "not run: " + notRun : outageText() + " / " + lostText() + " / " + twoWritersText();
+        return runs.isEmpty()
+                ? (hasFailed() ? "" : "not run: ") + notRun
+                : outageText() + " / " + lostText() + " / " + twoWritersText();
     }
 
     private static String seconds(long millis) {

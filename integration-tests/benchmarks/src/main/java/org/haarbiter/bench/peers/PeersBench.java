@@ -184,23 +184,28 @@ public final class PeersBench implements Callable<Integer> {
         String servers = peer.engine() == Engine.REDIS ? "Redis" : "MySQL";
         String version = peer.name();
         String notRun = "";
+        boolean started = false;
         List<FaultAndReturnRun.Result> results = new ArrayList<>();
         try {
             servers += " " + Testbed.program(peer.engine()).version();
             version = peer.version();
             Optional<String> unavailable = VirtualNetwork.unavailableReason();
             notRun = unavailable.orElse("");
-            while (unavailable.isEmpty() && results.size() < runs) {
+            started = unavailable.isEmpty();
+            while (started && results.size() < runs) {
                 results.add(run(peer, fault));
             }
         } catch (IOException | SQLException | RuntimeException e) {
-            notRun = String.valueOf(e.getMessage())
-                    .lines()
-                    .findFirst()
-                    .orElse("")
-                    .replace('|', '/');
+            notRun = (started ? PeerResult.FAILED : "")
+                    + String.valueOf(e.getMessage())
+                            .lines()
+                            .findFirst()
+                            .orElse("")
+                            .replace('|', '/');
             results.clear();
         }
+        // The arbiter's rows test its guarantees, so they must not pass without a run.
+        failed |= peer instanceof ArbiterPeer && results.isEmpty();
         return new PeerResult(
                 peer.engine().label(), peer.name(), peer.settings(), fault.label(), version, servers, notRun, results);
     }

@@ -31,10 +31,11 @@ final class PeersReport {
         return report;
     }
 
-    /** Adds a result, or replaces that of the same row and fault. A peer that was not run keeps its earlier measurement. */
+    /** Adds a result, or replaces that of the same row and fault. A peer that is not installed keeps its earlier measurement. */
     void put(PeerResult result) {
         Optional<PeerResult> earlier = find(result, result.fault());
         if (result.runs().isEmpty()
+                && !result.hasFailed()
                 && earlier.filter(found -> !found.runs().isEmpty()).isPresent()) {
             return;
         }
