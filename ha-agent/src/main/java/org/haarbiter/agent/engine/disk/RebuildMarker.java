@@ -100,7 +100,8 @@ public final class RebuildMarker {
             return Problem.warning(
                     ProblemCode.TRUNCATION_UNVERIFIED,
                     "The truncation of the server's binary log cannot be verified, because the server was started with"
-                            + " innodb_force_recovery or the agent's record is damaged (recorded in " + file + ").",
+                            + " innodb_force_recovery, its redo log was incomplete, or the agent's record is damaged (recorded in "
+                            + file + ").",
                     "Replace its data with hactl rebuild.");
         }
         return current == null

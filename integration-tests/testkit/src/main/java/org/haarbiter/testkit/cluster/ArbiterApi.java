@@ -154,6 +154,7 @@ public final class ArbiterApi {
                 && member.problems().stream()
                         .anyMatch(problem -> (problem.code() == ProblemCode.ERRANT_TRANSACTIONS
                                         && !problem.command().isEmpty())
+                                || problem.code() == ProblemCode.TRUNCATION_UNVERIFIED
                                 || problem.code() == ProblemCode.APPLIER_ERROR);
     }
 

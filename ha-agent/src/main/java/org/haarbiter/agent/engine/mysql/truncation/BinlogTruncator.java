@@ -13,6 +13,7 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.nio.file.attribute.UserPrincipal;
 import java.util.List;
 import java.util.UUID;
+import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.LogTruncator;
@@ -42,7 +43,13 @@ public final class BinlogTruncator implements LogTruncator {
     private static final String FILES_SQL = "SELECT @@global.log_bin_index, @@global.innodb_data_home_dir,"
             + " @@global.innodb_data_file_path, @@global.innodb_temp_data_file_path,"
             + " (SELECT GROUP_CONCAT(ENGINE) FROM information_schema.ENGINES WHERE XA='YES'), @@global.log_bin_basename";
-    private static final String VERIFY_SQL = "SELECT @@global.gtid_executed, @@global.innodb_force_recovery";
+
+    /**
+     * The error codes mean that a page is newer than the end of the redo log. MySQL then starts, but a rollback may be incomplete. The table
+     * includes the messages of earlier starts, so the statement ends with the time of the truncation, in seconds since 1970.
+     */
+    private static final String VERIFY_SQL = "SELECT @@global.gtid_executed, @@global.innodb_force_recovery, COUNT(*)"
+            + " FROM performance_schema.error_log WHERE ERROR_CODE IN ('MY-012562', 'MY-011971') AND UNIX_TIMESTAMP(LOGGED) >= ";
 
     private final Path dataDirectory;
     private final Path stateDirectory;
@@ -312,8 +319,11 @@ public final class BinlogTruncator implements LogTruncator {
             return;
         }
         try {
-            QueryResult row = server.query(VERIFY_SQL);
-            if (current.state() == State.UNREADABLE || !row.text(0, 1).equals("0")) {
+            QueryResult row = server.query(
+                    VERIFY_SQL + Files.getLastModifiedTime(markerFile).to(TimeUnit.SECONDS));
+            if (current.state() == State.UNREADABLE
+                    || !row.text(0, 1).equals("0")
+                    || !row.text(0, 2).equals("0")) {
                 if (rebuildMarker.content() == null) {
                     rebuildMarker.writeUnverifiedTruncation();
                 }

@@ -102,7 +102,7 @@ class BinlogTruncatorTest {
         agent().disarm(true);
         assertThatThrownBy(() -> agent().verify()).hasMessageContaining("verifying the truncation");
 
-        response = List.of(PRIMARY, "0");
+        response = List.of(PRIMARY, "0", "0");
         agent().verify();
         agent().disarm(true);
         assertThat(agent().summary()).isEmpty();
@@ -111,14 +111,21 @@ class BinlogTruncatorTest {
     @Test
     void forcedRecoveryRequiresRebuild() throws EngineException {
         agent().truncate(PRIMARY);
-        response = List.of(PRIMARY, "3");
+        response = List.of(PRIMARY, "3", "0");
+        assertRequiresRebuild();
+    }
+
+    @Test
+    void incompleteRedoLogRequiresRebuild() throws EngineException {
+        agent().truncate(PRIMARY);
+        response = List.of(PRIMARY, "0", "2");
         assertRequiresRebuild();
     }
 
     @Test
     void damagedMarkerRequiresRebuild() throws IOException {
         Files.writeString(state.resolve("binlog-truncation"), "UNVER");
-        response = List.of(PRIMARY, "0");
+        response = List.of(PRIMARY, "0", "0");
         assertRequiresRebuild();
     }
 
@@ -161,7 +168,7 @@ class BinlogTruncatorTest {
     @Test
     void failedTruncationOutlastsReleaseUntilRebuildOrRejoin() throws EngineException {
         agent().truncate(PRIMARY);
-        response = List.of(SERVER + ":1-3", "0");
+        response = List.of(SERVER + ":1-3", "0", "0");
         agent().verify();
         agent().disarm(false);
         assertThat(agent().savedTransactions()).hasToString(SERVER + ":3-4");
@@ -175,7 +182,7 @@ class BinlogTruncatorTest {
     @Test
     void failedTruncationIsForgottenOnceInSync() throws EngineException {
         agent().truncate(PRIMARY);
-        response = List.of(SERVER + ":1-3", "0");
+        response = List.of(SERVER + ":1-3", "0", "0");
         agent().verify();
         agent().disarm(true);
         assertThat(agent().summary()).isEmpty();
