@@ -6,9 +6,11 @@ import java.util.List;
 import org.haarbiter.common.api.PolicyPatch;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.ServerVersion;
+import org.haarbiter.common.model.position.Position;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.SitePolicy;
 
 /** Ranks eligible candidates. Stateless. */
@@ -18,7 +20,7 @@ public final class CandidateRanking {
     /**
      * The best of the given eligible members. Members outside evacuated sites come first, then members that are not
      * marked to be promoted last. Next comes the oldest server version, because an older server cannot replicate from a
-     * newer one. Then comes the member that has applied the most, so that it becomes writable soonest. The site policy, the
+     * newer one. Then come members without errant transactions, and then the member that has applied the most, so that it becomes writable soonest. The site policy, the
      * promotion priority, the old primary's virtual IPs, its site and the name break ties, in this order.
      */
     public static ReceivedReport best(GroupSnapshot snapshot, List<ReceivedReport> all) {
@@ -97,7 +99,30 @@ public final class CandidateRanking {
                         && hasEnoughMemory(snapshot, lastReport)
                         && hasUsableDnsAddress(snapshot, lastReport))
                 .toList();
-        return withOldestVersion(preferred.isEmpty() ? pool : preferred);
+        List<ReceivedReport> oldest = withOldestVersion(preferred.isEmpty() ? pool : preferred);
+        List<ReceivedReport> clean = oldest.stream()
+                .filter(lastReport -> !hasLocalWrites(snapshot, lastReport))
+                .toList();
+        return clean.isEmpty() ? oldest : clean;
+    }
+
+    /** True if the member has errant transactions that a client wrote directly on a replica. Promoting it would spread them. */
+    private static boolean hasLocalWrites(GroupSnapshot snapshot, ReceivedReport lastReport) {
+        Group group = snapshot.adopted();
+        ReceivedReport primary = snapshot.reportOf(group.primary());
+        if (!group.positionKind().gtidBased()
+                || primary == null
+                || primary.report().positionKind() != group.positionKind()) {
+            return false;
+        }
+        // Transactions of an external source do not count: the primary's report may just be older.
+        List<String> servers =
+                group.members().values().stream().map(Member::serverId).toList();
+        Position ofMembers = lastReport.received().guaranteedPart(servers, group.parsedMinPosition());
+        return !ofMembers
+                .minus(group.committedPart(ofMembers))
+                .minus(primary.received())
+                .isEmpty();
     }
 
     private static ReceivedReport mostApplied(GroupSnapshot snapshot, List<ReceivedReport> candidates) {
