@@ -387,7 +387,7 @@ final class MemberProblemFinder {
                             "The replica has " + errant.transactions() + " errant "
                                     + report.positionKind().unit() + " that " + primary + " lacks: " + errant + ".",
                             "To drop them, run 'hactl fence " + name + " " + report.member()
-                                    + " --reason ...', then 'hactl rebuild'.")
+                                    + " --reason ...', then 'hactl rebuild' and 'hactl unfence'.")
                     .withCommand("fence " + name + " " + report.member()));
         }
         if (!report.historyComplete()) {

@@ -72,6 +72,9 @@ public final class RebuildRules {
         for (Member member : group.members().values()) {
             String cause = member.status() == MembershipStatus.OUT_OF_SYNC ? cause(snapshot, member) : null;
             if (cause == null) {
+                if (member.donor() != null) {
+                    reasons.add(member.name() + " is being rebuilt");
+                }
                 continue;
             }
             String reason = waitReason(snapshot, member);
@@ -96,7 +99,7 @@ public final class RebuildRules {
             reasons.add(
                     member.name() + (member.donor() == null ? " is not rebuilt now: " + reason : " is being rebuilt"));
         }
-        return new Skip(reasons.isEmpty() ? "no member needs a rebuild" : String.join("; ", reasons));
+        return new Skip(reasons.isEmpty() ? "no out-of-sync member needs a rebuild" : String.join("; ", reasons));
     }
 
     /** True if these rules rebuild the group's members. */
