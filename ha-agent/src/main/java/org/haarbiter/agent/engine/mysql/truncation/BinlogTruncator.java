@@ -13,7 +13,6 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.nio.file.attribute.UserPrincipal;
 import java.util.List;
 import java.util.UUID;
-import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.LogTruncator;
@@ -319,8 +318,8 @@ public final class BinlogTruncator implements LogTruncator {
             return;
         }
         try {
-            QueryResult row = server.query(
-                    VERIFY_SQL + Files.getLastModifiedTime(markerFile).to(TimeUnit.SECONDS));
+            // A deleted marker yields 0, so that every message counts.
+            QueryResult row = server.query(VERIFY_SQL + markerFile.toFile().lastModified() / 1_000);
             if (current.state() == State.UNREADABLE
                     || !row.text(0, 1).equals("0")
                     || !row.text(0, 2).equals("0")) {
