@@ -70,7 +70,7 @@ public final class CrashRejoinScenario implements AutoCloseable {
      * @param rejoinMillis from the start of the hook until the member replicates
      * @param evidence what the audit log says about the member's return
      * @param savedTail the file that this truncation saved, or empty
-     * @param note where an additional kill hit; may be empty
+     * @param note where an additional kill hit, and why the member was rebuilt; may be empty
      */
     public record Result(Outcome outcome, long rejoinMillis, String evidence, String savedTail, String note) {}
 
@@ -132,6 +132,7 @@ public final class CrashRejoinScenario implements AutoCloseable {
                                 && (isReplica(member(group, primary))
                                         || ArbiterApi.needsRebuild(member(group, primary))));
         if (!isReplica(member(returned, primary))) {
+            note += rebuildReason(primary);
             cluster.recover(TIMEOUT);
         }
         long millis = (System.nanoTime() - start) / 1_000_000;
@@ -153,6 +154,17 @@ public final class CrashRejoinScenario implements AutoCloseable {
                 .map(Path::toString)
                 .collect(Collectors.joining(" "));
         return new Result(outcome, millis, joined, saved, note);
+    }
+
+    /** The agent's last warning about the truncation since it last enabled writes. */
+    private String rebuildReason(SqlServer server) throws IOException {
+        String log = Files.readString(cluster.agents().configFile(server.name()).resolveSibling("log"));
+        return log.substring(Math.max(0, log.lastIndexOf("step Promote done")))
+                .lines()
+                .filter(line -> line.contains(" WARNING ") && line.contains("truncat"))
+                .reduce((earlier, later) -> later)
+                .map(line -> line.substring(line.indexOf(": ") + 1))
+                .orElse("");
     }
 
     private Set<Long> crashUnderLoad(SqlServer primary, Variant variant)
