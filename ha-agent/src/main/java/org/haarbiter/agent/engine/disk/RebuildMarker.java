@@ -100,7 +100,7 @@ public final class RebuildMarker {
             return Problem.warning(
                     ProblemCode.TRUNCATION_UNVERIFIED,
                     "The truncation of the server's binary log cannot be verified, because the server was started with"
-                            + " innodb_force_recovery, its redo log was incomplete, or the agent's record is damaged (recorded in "
+                            + " innodb_force_recovery, InnoDB reported corruption, or the agent's record is damaged (recorded in "
                             + file + ").",
                     "Replace its data with hactl rebuild.");
         }

@@ -4,9 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.io.IOException;
+import java.io.RandomAccessFile;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.sql.Connection;
@@ -88,6 +90,22 @@ class MysqlEngineIT extends SqlContract {
         oldPrimary.engine.rebuild(nodes.get(1).server.address(), (stage, done, total) -> {}, REBUILD_TIMEOUT);
         oldPrimary.awaitState(ServerState.RUNNING);
         assertThat(rows(oldPrimary)).isEqualTo(rows(nodes.get(1)));
+    }
+
+    /** Crash recovery would copy such a page into the cloned data. */
+    @Test
+    void rebuildLeavesNoOldPageInDoublewriteFiles() throws Exception {
+        startDivergedGroup();
+        EngineNode<SqlServer> oldPrimary = nodes.get(0);
+        Path file = oldPrimary.server.dataDir().resolve("#ib_16384_1.dblwr");
+        String oldPage = "a page from before the clone";
+        try (RandomAccessFile pages = new RandomAccessFile(file.toFile(), "rw")) {
+            pages.seek(pages.length() - 1_000);
+            pages.writeBytes(oldPage);
+        }
+        oldPrimary.engine.rebuild(nodes.get(1).server.address(), (stage, done, total) -> {}, REBUILD_TIMEOUT);
+        assertThat(Files.readString(file, StandardCharsets.ISO_8859_1).indexOf(oldPage))
+                .isEqualTo(-1);
     }
 
     /** On shutdown the server acknowledges all waiting commits, unless conf/mysql-stop.conf intervenes first. */

@@ -1,6 +1,7 @@
 package org.haarbiter.agent.engine.mysql.rebuild;
 
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.agent.engine.EngineException;
@@ -402,6 +403,7 @@ public final class MysqlClone {
                         + status.state() + " (" + status.error() + "): request another rebuild");
             }
             session.run("SET GLOBAL super_read_only=1; SET GLOBAL offline_mode=1", statementDeadline());
+            eraseDoublewriteFiles(session);
             replication.resetAllChannels(session, statementDeadline());
             QueryResult identity = session.run("SELECT @@server_uuid, @@global.gtid_executed", statementDeadline())
                     .get(0);
@@ -425,6 +427,21 @@ public final class MysqlClone {
                     operation + ": the clone is complete, but the agent cannot write to the state directory: "
                             + e.getMessage(),
                     e);
+        }
+    }
+
+    private void eraseDoublewriteFiles(MysqlConnection session) throws MysqlException {
+        QueryResult row = session.run("SELECT @@innodb_doublewrite_dir, @@innodb_data_home_dir", statementDeadline())
+                .get(0);
+        Path directory = DoublewriteFiles.directory(settings.dataDirectory(), row.text(0, 0), row.text(0, 1));
+        try {
+            DoublewriteFiles.erase(directory, settings.dataDirectory());
+        } catch (IOException e) {
+            LOG.warn(
+                    "{}: cannot erase the old pages in the doublewrite files, which a crash recovery may copy into the new data: {}. Shut the server down, and delete #ib_*.dblwr in {}.",
+                    operation,
+                    e.toString(),
+                    directory);
         }
     }
 

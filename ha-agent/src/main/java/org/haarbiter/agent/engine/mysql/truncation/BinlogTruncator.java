@@ -44,7 +44,7 @@ public final class BinlogTruncator implements LogTruncator {
             + " (SELECT GROUP_CONCAT(ENGINE) FROM information_schema.ENGINES WHERE XA='YES'), @@global.log_bin_basename";
 
     /**
-     * The error codes mean that a page is newer than the end of the redo log. MySQL then starts, but a rollback may be incomplete. The table
+     * The error codes mean that a page is newer than the end of the redo log. MySQL then starts, but its data may be corrupt. The table
      * includes the messages of earlier starts, so the statement ends with the time of the truncation, in seconds since 1970.
      */
     private static final String VERIFY_SQL = "SELECT @@global.gtid_executed, @@global.innodb_force_recovery, COUNT(*)"

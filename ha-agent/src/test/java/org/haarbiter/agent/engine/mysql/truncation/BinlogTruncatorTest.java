@@ -116,7 +116,7 @@ class BinlogTruncatorTest {
     }
 
     @Test
-    void incompleteRedoLogRequiresRebuild() throws EngineException {
+    void pageNewerThanRedoLogRequiresRebuild() throws EngineException {
         agent().truncate(PRIMARY);
         response = List.of(PRIMARY, "0", "2");
         assertRequiresRebuild();
