@@ -98,7 +98,7 @@ public enum Rule {
             "A replica that has exited, is missing transactions that the primary has purged, or was fenced by an operator is marked out of sync once all other replicas have everything it may have acknowledged.",
             MembershipRules::checkOutOfSync),
     MEMBER_JOINS(
-            "A fenced member without errant transactions joins as a replica. A flapping member waits up to 20 s each time.",
+            "A fenced member joins as a replica, unless it missed a switch and has errant transactions. A flapping member waits up to 20 s each time.",
             MembershipRules::checkJoin),
     MEMBER_RESYNC(
             "A fenced Redis member with writes that the primary is missing saves its data and does a full resync, unless the rebuild policy is manual.",
