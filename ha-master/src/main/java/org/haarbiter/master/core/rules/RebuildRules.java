@@ -424,7 +424,11 @@ public final class RebuildRules {
             return null;
         }
         Problem failed = find(lastReport.report(), ProblemCode.AGENT_COMMAND_FAILED);
-        if (failed != null && snapshot.probedAfter(goalChangedNanos(snapshot), lastReport)) {
+        // Once the data is replaced, a command may fail only because the server is still starting. The agent retries
+        // it.
+        if (failed != null
+                && lastReport.report().rebuilding()
+                && snapshot.probedAfter(goalChangedNanos(snapshot), lastReport)) {
             return failed.message();
         }
         long idleNanos = snapshot.nowNanos() - Math.max(goalChangedNanos(snapshot), lastChangeNanos(lastReport));
