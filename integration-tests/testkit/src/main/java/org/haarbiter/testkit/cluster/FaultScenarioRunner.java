@@ -201,6 +201,9 @@ public final class FaultScenarioRunner {
             recoveryMillis = (System.nanoTime() - healedNanos) / 1e6;
             if (clientsRunning) {
                 clients.awaitMoreWrites(TIMEOUT);
+                // A thawed agent fences its server only after the group looks recovered, and kills it if that is too
+                // slow.
+                recover(healedNanos);
             }
         } catch (IOException | DataClient.Failure | IllegalStateException | ConditionTimeoutException e) {
             violations.add(String.valueOf(e.getMessage()));
