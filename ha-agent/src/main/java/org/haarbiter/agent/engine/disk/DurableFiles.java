@@ -5,11 +5,15 @@ import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.FileAttribute;
+import java.nio.file.attribute.PosixFileAttributes;
+import java.nio.file.attribute.UserPrincipal;
 import java.util.Set;
+import org.haarbiter.agent.engine.EngineException;
 
 /** File operations that survive a host crash and never write through a file or link planted by another user. */
 public final class DurableFiles {
@@ -38,6 +42,20 @@ public final class DurableFiles {
     public static FileChannel recreate(Path file, FileAttribute<?>... attributes) throws IOException {
         Files.deleteIfExists(file);
         return FileChannel.open(file, Set.of(StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE), attributes);
+    }
+
+    /**
+     * Requires a regular file that belongs to the owner of the data directory. The server's user chooses the paths of its files, and must
+     * not make an agent that runs as root link, read or overwrite another user's file.
+     */
+    public static void requireServerFile(Path file, Path dataDirectory) throws IOException, EngineException {
+        PosixFileAttributes attributes =
+                Files.readAttributes(file, PosixFileAttributes.class, LinkOption.NOFOLLOW_LINKS);
+        UserPrincipal owner = Files.getOwner(dataDirectory);
+        if (!attributes.isRegularFile() || !attributes.owner().equals(owner)) {
+            throw new EngineException(
+                    file + " must be a regular file of " + owner.getName() + ", who owns " + dataDirectory);
+        }
     }
 
     /** Atomically replaces a small file, so that a crash leaves either the old or the new text. */

@@ -8,6 +8,8 @@ import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import org.haarbiter.agent.engine.EngineException;
+import org.haarbiter.agent.engine.disk.DurableFiles;
 
 /**
  * MySQL's doublewrite files, which a clone does not replace. Crash recovery copies a page from them over any page that is still all zeros
@@ -34,13 +36,10 @@ final class DoublewriteFiles {
     }
 
     /** Fills the files with zeros, like new ones. The server may be running: it reads them only when it starts. */
-    static void erase(Path directory, Path dataDirectory) throws IOException {
+    static void erase(Path directory, Path dataDirectory) throws IOException, EngineException {
         try (DirectoryStream<Path> files = Files.newDirectoryStream(directory, "#ib_*.{dblwr,bdblwr}")) {
             for (Path file : files) {
-                // The server's user chooses the path, and the agent may be root.
-                if (!Files.getOwner(file, LinkOption.NOFOLLOW_LINKS).equals(Files.getOwner(dataDirectory))) {
-                    throw new IOException(file + " does not belong to the owner of " + dataDirectory);
-                }
+                DurableFiles.requireServerFile(file, dataDirectory);
                 try (FileChannel channel =
                         FileChannel.open(file, StandardOpenOption.WRITE, LinkOption.NOFOLLOW_LINKS)) {
                     ByteBuffer zeros = ByteBuffer.allocate(CHUNK_BYTES);

@@ -436,7 +436,7 @@ public final class MysqlClone {
         Path directory = DoublewriteFiles.directory(settings.dataDirectory(), row.text(0, 0), row.text(0, 1));
         try {
             DoublewriteFiles.erase(directory, settings.dataDirectory());
-        } catch (IOException e) {
+        } catch (IOException | EngineException e) {
             LOG.warn(
                     "{}: cannot erase the old pages in the doublewrite files, which a crash recovery may copy into the new data: {}. Shut the server down, and delete #ib_*.dblwr in {}.",
                     operation,

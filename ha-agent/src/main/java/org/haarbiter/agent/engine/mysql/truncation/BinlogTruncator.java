@@ -8,9 +8,7 @@ import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
-import java.nio.file.attribute.PosixFileAttributes;
 import java.nio.file.attribute.PosixFilePermissions;
-import java.nio.file.attribute.UserPrincipal;
 import java.util.List;
 import java.util.UUID;
 import java.util.regex.Pattern;
@@ -94,7 +92,7 @@ public final class BinlogTruncator implements LogTruncator {
             }
             Path home = dataDirectory.resolve(row.text(0, 1));
             Path temp = home.resolve(row.text(0, 3).split(":", 2)[0]);
-            requireServerFile(temp);
+            DurableFiles.requireServerFile(temp, dataDirectory);
             DurableFiles.replace(
                     primaryFile,
                     stamp.groupId() + "\n" + stamp.epoch() + "\n" + dataDirectory.resolve(row.text(0, 0)) + "\n"
@@ -105,7 +103,7 @@ public final class BinlogTruncator implements LogTruncator {
             Files.createLink(candidate, temp);
             try {
                 // The path may have been replaced since it was checked.
-                requireServerFile(candidate);
+                DurableFiles.requireServerFile(candidate, dataDirectory);
                 // A server that responds has finished its recovery, so the link is not to the file of a start that may
                 // still fail.
                 server.query("SELECT 1");
@@ -182,7 +180,7 @@ public final class BinlogTruncator implements LogTruncator {
             // Opened first, so that a log that the agent cannot write leaves no marker.
             try (FileChannel channel = FileChannel.open(
                     log, StandardOpenOption.READ, StandardOpenOption.WRITE, LinkOption.NOFOLLOW_LINKS)) {
-                requireServerFile(log);
+                DurableFiles.requireServerFile(log, dataDirectory);
                 Path saved = save(channel, tail);
                 store(new TruncationMarker(State.UNVERIFIED, tail.gtids(), saved.toString()));
                 try (FileChannel lock = lockData(primary)) {
@@ -202,7 +200,7 @@ public final class BinlogTruncator implements LogTruncator {
     }
 
     private Path lastLog(Primary primary) throws IOException, EngineException {
-        requireServerFile(primary.logIndex());
+        DurableFiles.requireServerFile(primary.logIndex(), dataDirectory);
         List<String> logs = Files.readAllLines(primary.logIndex());
         if (logs.isEmpty()) {
             throw new EngineException(primary.logIndex() + " is empty");
@@ -214,19 +212,8 @@ public final class BinlogTruncator implements LogTruncator {
                 || !Files.isSameFile(log, base.resolveSibling(name))) {
             throw new EngineException(primary.logIndex() + " ends with " + log + " (must be " + base + ".NUMBER)");
         }
-        requireServerFile(log);
+        DurableFiles.requireServerFile(log, dataDirectory);
         return log;
-    }
-
-    /** The server's user chooses these paths, and must not make an agent that runs as root link, read or truncate another user's file. */
-    private void requireServerFile(Path file) throws IOException, EngineException {
-        PosixFileAttributes attributes =
-                Files.readAttributes(file, PosixFileAttributes.class, LinkOption.NOFOLLOW_LINKS);
-        UserPrincipal owner = Files.getOwner(dataDirectory);
-        if (!attributes.isRegularFile() || !attributes.owner().equals(owner)) {
-            throw new EngineException(
-                    file + " must be a regular file of " + owner.getName() + ", who owns " + dataDirectory);
-        }
     }
 
     private static @Nullable BinlogTail findTail(Path log, String primaryPosition) throws EngineException {
