@@ -70,11 +70,12 @@ public final class RebuildRules {
         }
         List<String> reasons = new ArrayList<>();
         for (Member member : group.members().values()) {
+            if (member.donor() != null) {
+                reasons.add(member.name() + " is being rebuilt");
+                continue;
+            }
             String cause = member.status() == MembershipStatus.OUT_OF_SYNC ? cause(snapshot, member) : null;
             if (cause == null) {
-                if (member.donor() != null) {
-                    reasons.add(member.name() + " is being rebuilt");
-                }
                 continue;
             }
             String reason = waitReason(snapshot, member);
@@ -96,8 +97,7 @@ public final class RebuildRules {
                                 snapshot.timestampMillis()),
                         member.name() + " is rebuilt from " + donor + ": " + cause);
             }
-            reasons.add(
-                    member.name() + (member.donor() == null ? " is not rebuilt now: " + reason : " is being rebuilt"));
+            reasons.add(member.name() + " is not rebuilt now: " + reason);
         }
         return new Skip(reasons.isEmpty() ? "no out-of-sync member needs a rebuild" : String.join("; ", reasons));
     }
