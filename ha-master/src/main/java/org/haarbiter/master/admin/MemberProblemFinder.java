@@ -216,7 +216,9 @@ final class MemberProblemFinder {
                 Problem.warning(
                         ProblemCode.SERVER_REJECTS_CLIENTS,
                         "The server rejects clients or writes" + detail,
-                        "Remove the cause. The member recovers automatically.");
+                        isBeingRebuilt(report)
+                                ? "This is expected while a rebuild restarts the server."
+                                : "Remove the cause. The member recovers automatically.");
             case HUNG ->
                 Problem.warning(
                         ProblemCode.SERVER_HUNG,
@@ -311,8 +313,16 @@ final class MemberProblemFinder {
         if (role.equals("replica")) {
             findReplicaProblems(group, lastReport, found);
         } else {
-            found.add(outOfSyncProblem(group, lastReport));
+            Problem outOfSync = outOfSyncProblem(group, lastReport);
+            // The position of a partial copy says nothing about errant transactions.
+            if (outOfSync.code() != ProblemCode.MEMBER_REJOINING || !isBeingRebuilt(report)) {
+                found.add(outOfSync);
+            }
         }
+    }
+
+    private static boolean isBeingRebuilt(MemberReport report) {
+        return report.problems().stream().anyMatch(problem -> problem.code() == ProblemCode.REBUILD_IN_PROGRESS);
     }
 
     /** The agents do not repair a Redis Cluster node, so the remedies differ from those for other replicas. */
