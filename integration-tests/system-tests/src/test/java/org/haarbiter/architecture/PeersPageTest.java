@@ -58,7 +58,8 @@ class PeersPageTest {
                                 result.formatted("hang", "must not replace a measurement", ""),
                                 result.formatted("partition", "not installed", ""),
                                 result.formatted("power-loss", "", "{\"outageMillis\": 250}"),
-                                result.formatted("power-loss", "failed: unstable", ""))
+                                result.formatted("power-loss", "unstable", "")
+                                        .replace("\"runs\"", "\"failed\": true, \"runs\""))
                         + "]");
         Path page = Files.writeString(
                 directory.resolve("page.md"), "a\n\n| servers | system | settings | old |\n| old |\n\nb\n");

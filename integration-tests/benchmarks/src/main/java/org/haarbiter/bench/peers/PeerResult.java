@@ -14,6 +14,7 @@ import org.jspecify.annotations.Nullable;
  * @param version the product and its version; only the peer's name if it is not installed
  * @param servers the engine and its version
  * @param notRun why there are no runs; empty if there are
+ * @param failed true if the peer is installed, but a run failed
  */
 record PeerResult(
         String engine,
@@ -23,14 +24,8 @@ record PeerResult(
         String version,
         String servers,
         String notRun,
+        boolean failed,
         List<Result> runs) {
-
-    /** The start of {@link #notRun} if the peer is installed, but a run failed. */
-    static final String FAILED = "failed: ";
-
-    boolean hasFailed() {
-        return notRun.startsWith(FAILED);
-    }
 
     /** Identifies the row. */
     String row() {
@@ -80,7 +75,7 @@ record PeerResult(
 
     String text() {
         return runs.isEmpty()
-                ? (hasFailed() ? "" : "not run: ") + notRun
+                ? (failed ? "failed: " : "not run: ") + notRun
                 : outageText() + " / " + lostText() + " / " + twoWritersText();
     }
 

@@ -196,18 +196,25 @@ public final class PeersBench implements Callable<Integer> {
                 results.add(run(peer, fault));
             }
         } catch (IOException | SQLException | RuntimeException e) {
-            notRun = (started ? PeerResult.FAILED : "")
-                    + String.valueOf(e.getMessage())
-                            .lines()
-                            .findFirst()
-                            .orElse("")
-                            .replace('|', '/');
+            notRun = String.valueOf(e.getMessage())
+                    .lines()
+                    .findFirst()
+                    .orElse("")
+                    .replace('|', '/');
             results.clear();
         }
         // The arbiter's rows test its guarantees, so they must not pass without a run.
         failed |= peer instanceof ArbiterPeer && results.isEmpty();
         return new PeerResult(
-                peer.engine().label(), peer.name(), peer.settings(), fault.label(), version, servers, notRun, results);
+                peer.engine().label(),
+                peer.name(),
+                peer.settings(),
+                fault.label(),
+                version,
+                servers,
+                notRun,
+                started && results.isEmpty(),
+                results);
     }
 
     private FaultAndReturnRun.Result run(PeerSystem peer, Fault fault)

@@ -35,7 +35,7 @@ final class PeersReport {
     void put(PeerResult result) {
         Optional<PeerResult> earlier = find(result, result.fault());
         if (result.runs().isEmpty()
-                && !result.hasFailed()
+                && !result.failed()
                 && earlier.filter(found -> !found.runs().isEmpty()).isPresent()) {
             return;
         }
