@@ -15,11 +15,13 @@ import java.sql.Connection;
 import java.sql.SQLException;
 import java.sql.Statement;
 import java.util.List;
+import java.util.concurrent.CancellationException;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.FollowRequest;
 import org.haarbiter.agent.engine.Observation;
+import org.haarbiter.agent.engine.ProgressListener;
 import org.haarbiter.agent.engine.PromoteRequest;
 import org.haarbiter.agent.engine.mysql.MysqlEngine;
 import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
@@ -36,6 +38,8 @@ import org.haarbiter.testkit.TestAccount;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 @Tag("servers")
 @Order(1)
@@ -106,6 +110,43 @@ class MysqlEngineIT extends SqlContract {
         oldPrimary.engine.rebuild(nodes.get(1).server.address(), (stage, done, total) -> {}, REBUILD_TIMEOUT);
         assertThat(Files.readString(file, StandardCharsets.ISO_8859_1).indexOf(oldPage))
                 .isEqualTo(-1);
+    }
+
+    /** The recovery of a second start reads the old doublewrite files, which the failed agent has not erased. */
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void newAgentRepeatsCompletedCloneOnlyAfterSecondStart(boolean secondStart) throws Exception {
+        startDivergedGroup();
+        SqlServer server = nodes.get(0).server;
+        HostPort donor = nodes.get(1).server.address();
+        ProgressListener agentFailure = (stage, done, total) -> {
+            if (stage.equals("RESTART")) {
+                throw new CancellationException("the agent has failed");
+            }
+        };
+        assertThatThrownBy(() -> nodes.get(0).engine.rebuild(donor, agentFailure, REBUILD_TIMEOUT))
+                .hasMessageContaining("the agent has failed");
+        nodes.get(0).close();
+        server.awaitExit(EngineNode.TIMEOUT);
+        server.start();
+        server.awaitReady(REBUILD_TIMEOUT);
+        String cloneSql = "SELECT BEGIN_TIME FROM performance_schema.clone_status";
+        String firstClone = server.queryAsRoot(cloneSql);
+        if (secondStart) {
+            // The server's start time has a resolution of one second.
+            server.executeAsRoot("DO SLEEP(1)");
+            server.restart();
+            server.awaitReady(REBUILD_TIMEOUT);
+        }
+
+        EngineNode<SqlServer> newAgent = newNode(server, TestAccount.AGENT.password());
+        nodes.set(0, newAgent);
+        assertThat(newAgent.awaitState(ServerState.RUNNING).rebuilding()).isTrue();
+        newAgent.engine.rebuild(donor, (stage, done, total) -> {}, REBUILD_TIMEOUT);
+        assertThat(!server.queryAsRoot(cloneSql).equals(firstClone))
+                .as("the clone was repeated")
+                .isEqualTo(secondStart);
+        assertThat(rows(newAgent)).isEqualTo(rows(nodes.get(1)));
     }
 
     /** On shutdown the server acknowledges all waiting commits, unless conf/mysql-stop.conf intervenes first. */

@@ -58,7 +58,9 @@ public final class MysqlClone {
 
     private static final String PREPARED_XA_SQL = "XA RECOVER CONVERT XID";
     private static final String STATUS_SQL =
-            "SELECT BEGIN_TIME, STATE, ERROR_NO, ERROR_MESSAGE, GTID_EXECUTED FROM performance_schema.clone_status";
+            "SELECT BEGIN_TIME, STATE, ERROR_NO, ERROR_MESSAGE, GTID_EXECUTED, UNIX_TIMESTAMP(END_TIME) < UNIX_TIMESTAMP() -"
+                    + " (SELECT VARIABLE_VALUE FROM performance_schema.global_status WHERE VARIABLE_NAME='Uptime') AS RESTARTED"
+                    + " FROM performance_schema.clone_status";
     private static final String STAGES_SQL =
             "SELECT STAGE, STATE, ESTIMATE, DATA FROM performance_schema.clone_progress";
 
@@ -95,16 +97,22 @@ public final class MysqlClone {
         void resetAllChannels(MysqlConnection session, long deadline) throws MysqlException;
     }
 
-    /** The status of the server's last clone. An empty start time means that no clone was ever begun. */
-    private record Status(String beginTime, String state, String error, String gtids) {
+    /**
+     * The status of the server's last clone. An empty start time means that no clone was ever begun.
+     *
+     * @param restarted true if the server process is newer than the one that completed the clone. Only that first start ignores the old
+     *     {@link DoublewriteFiles}, so a later one may have corrupted the data
+     */
+    private record Status(String beginTime, String state, String error, String gtids, boolean restarted) {
         static Status read(QueryResult rows) {
             return rows.isEmpty()
-                    ? new Status("", "", "", "")
+                    ? new Status("", "", "", "", false)
                     : new Status(
                             rows.text(0, "BEGIN_TIME"),
                             rows.text(0, "STATE"),
                             rows.text(0, "ERROR_NO") + ": " + rows.text(0, "ERROR_MESSAGE"),
-                            rows.text(0, "GTID_EXECUTED"));
+                            rows.text(0, "GTID_EXECUTED"),
+                            rows.text(0, "RESTARTED").equals("1"));
         }
 
         boolean completedSince(String previousBeginTime) {
@@ -144,7 +152,8 @@ public final class MysqlClone {
             previouslyStarted = marker != null;
             if (marker == null
                     || !marker.equals(marker(marker.previousCloneId()))
-                    || !lastClone.completedSince(marker.previousCloneId())) {
+                    || !lastClone.completedSince(marker.previousCloneId())
+                    || lastClone.restarted()) {
                 oldPid = local.pidOf(session, statementDeadline());
                 prepare(session);
                 gtidsBeforeClone = session.run("SELECT @@global.gtid_executed", statementDeadline())
@@ -403,6 +412,11 @@ public final class MysqlClone {
                         + status.state() + " (" + status.error() + "): request another rebuild");
             }
             session.run("SET GLOBAL super_read_only=1; SET GLOBAL offline_mode=1", statementDeadline());
+            if (status.restarted()) {
+                throw new EngineException(
+                        operation + ": the server has started twice since the clone, so its recovery may have used"
+                                + " old pages from the doublewrite files: request another rebuild");
+            }
             eraseDoublewriteFiles(session);
             replication.resetAllChannels(session, statementDeadline());
             QueryResult identity = session.run("SELECT @@server_uuid, @@global.gtid_executed", statementDeadline())
