@@ -124,7 +124,7 @@ final class MemberProblemFinder {
             found.add(escalateIfPrimary(
                     unreachableProblem(member, Views.seconds(snapshot.nowNanos() - lastReport.arrivedNanos())), role));
         } else {
-            Problem stateProblem = stateProblem(report, role);
+            Problem stateProblem = stateProblem(lastReport, role);
             if (stateProblem != null) {
                 found.add(escalateIfPrimary(stateProblem, role));
             } else if (!LogRecovery.isOutdated(snapshot)) {
@@ -198,7 +198,8 @@ final class MemberProblemFinder {
         return role.equals("primary") ? problem.withSeverity(Severity.CRITICAL) : problem;
     }
 
-    private static @Nullable Problem stateProblem(MemberReport report, String role) {
+    private static @Nullable Problem stateProblem(ReceivedReport lastReport, String role) {
+        MemberReport report = lastReport.report();
         String detail = Problem.withPeriod(report.detail().isEmpty() ? "" : ": " + report.detail());
         return switch (report.state()) {
             case RUNNING -> null;
@@ -216,7 +217,7 @@ final class MemberProblemFinder {
                 Problem.warning(
                         ProblemCode.SERVER_REJECTS_CLIENTS,
                         "The server rejects clients or writes" + detail,
-                        isBeingRebuilt(report)
+                        lastReport.isTransferring()
                                 ? "This is expected while a rebuild restarts the server."
                                 : "Remove the cause. The member recovers automatically.");
             case HUNG ->
@@ -315,14 +316,10 @@ final class MemberProblemFinder {
         } else {
             Problem outOfSync = outOfSyncProblem(group, lastReport);
             // The position of a partial copy says nothing about errant transactions.
-            if (outOfSync.code() != ProblemCode.MEMBER_REJOINING || !isBeingRebuilt(report)) {
+            if (outOfSync.code() != ProblemCode.MEMBER_REJOINING || !lastReport.isTransferring()) {
                 found.add(outOfSync);
             }
         }
-    }
-
-    private static boolean isBeingRebuilt(MemberReport report) {
-        return report.problems().stream().anyMatch(problem -> problem.code() == ProblemCode.REBUILD_IN_PROGRESS);
     }
 
     /** The agents do not repair a Redis Cluster node, so the remedies differ from those for other replicas. */

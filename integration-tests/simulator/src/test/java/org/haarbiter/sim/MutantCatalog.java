@@ -67,7 +67,7 @@ final class MutantCatalog {
                     "a stopped rebuild releases its slot while its agent transfers data",
                     InvariantChecker.REBUILDS_LIMITED,
                     master("rules/RebuildRules"),
-                    "&& find(lastReport.report(), ProblemCode.REBUILD_IN_PROGRESS) == null",
+                    "&& !lastReport.isTransferring()",
                     ""),
             rebuildMutant(
                     "a member whose rebuild was interrupted is never rebuilt again",

@@ -5,6 +5,8 @@ import java.util.Objects;
 import java.util.stream.Stream;
 import org.haarbiter.common.model.ClusterNode;
 import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ShardStatus;
 import org.haarbiter.common.model.position.Position;
@@ -57,6 +59,7 @@ public record ReceivedReport(
      * @param writableNanos since when the member has been writable at its current epoch; {@link Long#MAX_VALUE} while
      *     it is not
      * @param primaryUnreachableNanos when the current result of the probes of the primary's host was first reported
+     * @param transferNanos when a rebuild was last reported as running, or as just ended; {@code firstSeenNanos} if never
      */
     public record Since(
             long purgedNanos,
@@ -70,7 +73,8 @@ public record ReceivedReport(
             long sourceNanos,
             long fencedNanos,
             long writableNanos,
-            long primaryUnreachableNanos) {}
+            long primaryUnreachableNanos,
+            long transferNanos) {}
 
     /**
      * The errant transactions of this server, which is not replicating, relative to a writable primary. Empty if the
@@ -108,6 +112,20 @@ public record ReceivedReport(
                 .orElse(null);
     }
 
+    /** True if the member's agent is running a rebuild. */
+    public boolean isTransferring() {
+        return isTransferring(report);
+    }
+
+    private static boolean isTransferring(MemberReport report) {
+        for (Problem problem : report.problems()) {
+            if (problem.code() == ProblemCode.REBUILD_IN_PROGRESS) {
+                return true;
+            }
+        }
+        return false;
+    }
+
     /** Combines a new report with the previous one. */
     public static ReceivedReport next(
             @Nullable ReceivedReport previous, MemberReport report, long arrivedNanos, long probedNanos) {
@@ -130,6 +148,7 @@ public record ReceivedReport(
                             report.receiving() ? arrivedNanos : Long.MAX_VALUE,
                             report.writable() ? Long.MAX_VALUE : arrivedNanos,
                             report.writableEpoch() > 0 ? arrivedNanos : Long.MAX_VALUE,
+                            arrivedNanos,
                             arrivedNanos),
                     arrivedNanos,
                     probedNanos,
@@ -195,7 +214,10 @@ public record ReceivedReport(
                         report.peerLeaseStatus().primaryUnreachableEpoch()
                                         == previousReport.peerLeaseStatus().primaryUnreachableEpoch()
                                 ? previous.since().primaryUnreachableNanos()
-                                : arrivedNanos),
+                                : arrivedNanos,
+                        isTransferring(previousReport) || isTransferring(report)
+                                ? arrivedNanos
+                                : previous.since().transferNanos()),
                 arrivedNanos,
                 probedNanos,
                 null,

@@ -220,7 +220,7 @@ public final class RebuildRules {
             return "its agent has not reported since its goal changed";
         }
         MemberReport report = lastReport.report();
-        if (find(report, ProblemCode.REBUILD_IN_PROGRESS) != null) {
+        if (lastReport.isTransferring()) {
             return "its agent is still running an earlier attempt";
         }
         // A server with incomplete data cannot be sealed.
@@ -357,7 +357,7 @@ public final class RebuildRules {
         ReceivedReport lastReport = snapshot.reportOf(member);
         boolean transferring = lastReport != null
                 && snapshot.nanosSinceHeartbeat(member) < stallNanos(snapshot)
-                && find(lastReport.report(), ProblemCode.REBUILD_IN_PROGRESS) != null;
+                && lastReport.isTransferring();
         return !transferring && Rule.LOG_OUTDATED.check(snapshot) instanceof Verdict.Block;
     }
 
@@ -418,9 +418,7 @@ public final class RebuildRules {
             return "its agent is unreachable";
         }
         ReceivedReport lastReport = snapshot.reportOf(member);
-        if (lastReport == null
-                || !snapshot.isFresh(member)
-                || find(lastReport.report(), ProblemCode.REBUILD_IN_PROGRESS) != null) {
+        if (lastReport == null || !snapshot.isFresh(member) || lastReport.isTransferring()) {
             return null;
         }
         Problem failed = find(lastReport.report(), ProblemCode.AGENT_COMMAND_FAILED);
@@ -431,7 +429,9 @@ public final class RebuildRules {
                 && snapshot.probedAfter(goalChangedNanos(snapshot), lastReport)) {
             return failed.message();
         }
-        long idleNanos = snapshot.nowNanos() - Math.max(goalChangedNanos(snapshot), lastChangeNanos(lastReport));
+        // A change of state does not restart this timeout, or a server that keeps crashing would hold the slot forever.
+        long idleNanos = snapshot.nowNanos()
+                - Math.max(goalChangedNanos(snapshot), lastReport.since().transferNanos());
         return idleNanos >= stallNanos(snapshot)
                 ? "no transfer is running, and it has not rejoined: it is " + snapshot.describe(member, lastReport)
                 : null;
@@ -442,7 +442,7 @@ public final class RebuildRules {
         // A dead server is not probed, but it cannot start a transfer either.
         boolean idle = lastReport != null
                 && snapshot.isFresh(member)
-                && find(lastReport.report(), ProblemCode.REBUILD_IN_PROGRESS) == null
+                && !lastReport.isTransferring()
                 && (snapshot.probedAfter(goalChangedNanos(snapshot), lastReport)
                         || snapshot.nowNanos() - goalChangedNanos(snapshot) >= stallNanos(snapshot));
         if (!idle && snapshot.nanosSinceHeartbeat(member) < stallNanos(snapshot)) {
