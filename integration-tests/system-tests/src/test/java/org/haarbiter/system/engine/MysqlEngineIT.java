@@ -15,10 +15,13 @@ import java.sql.Connection;
 import java.sql.SQLException;
 import java.sql.Statement;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CancellationException;
+import java.util.concurrent.FutureTask;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.haarbiter.agent.engine.Engine;
+import org.haarbiter.agent.engine.ErrantTransactions;
 import org.haarbiter.agent.engine.FollowRequest;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.ProgressListener;
@@ -94,6 +97,39 @@ class MysqlEngineIT extends SqlContract {
         oldPrimary.engine.rebuild(nodes.get(1).server.address(), (stage, done, total) -> {}, REBUILD_TIMEOUT);
         oldPrimary.awaitState(ServerState.RUNNING);
         assertThat(rows(oldPrimary)).isEqualTo(rows(nodes.get(1)));
+    }
+
+    /** A rotation does not wait for an XA COMMIT, whose GTID is then missing from the Previous_gtids event of the next log. */
+    @ParameterizedTest
+    @ValueSource(ints = {1, 2})
+    void xaCommitThatWasOvertakenByRotationsIsExported(int rotations) throws Exception {
+        startLosslessGroup(2);
+        EngineNode<SqlServer> primary = nodes.get(0);
+        EngineNode<SqlServer> replica = nodes.get(1);
+        primary.server.executeAsRoot(
+                "XA START 'order'",
+                "INSERT INTO app.writes (id) VALUES (4711)",
+                "XA END 'order'",
+                "XA PREPARE 'order'");
+        replica.engine.seal(EngineNode.TIMEOUT);
+        primary.await("no sync replica", obs -> obs.syncReplicas() == 0);
+        FutureTask<Boolean> commit = new FutureTask<>(() -> {
+            primary.server.executeAsRoot("XA COMMIT 'order'");
+            return true;
+        });
+        new Thread(commit).start();
+        primary.await("a waiting commit", obs -> obs.waitingMillis() > 0);
+        for (int i = 0; i < rotations; i++) {
+            primary.server.executeAsRoot("FLUSH NO_WRITE_TO_BINLOG BINARY LOGS");
+        }
+        primary.server.executeAsRoot("SET GLOBAL rpl_semi_sync_source_enabled=0");
+        commit.get();
+        fence(primary);
+
+        ErrantTransactions errant = Objects.requireNonNull(primary.engine.exportErrantTransactions(
+                replica.probe().received(), workDir.resolve("errant-transactions"), EngineNode.TIMEOUT));
+        assertThat(errant.transactions()).isOne();
+        assertThat(Files.readString(errant.file(), StandardCharsets.ISO_8859_1)).contains("XA COMMIT");
     }
 
     /** Crash recovery would copy such a page into the cloned data. */

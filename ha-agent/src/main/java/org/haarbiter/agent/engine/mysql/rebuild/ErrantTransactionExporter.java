@@ -58,6 +58,11 @@ public final class ErrantTransactionExporter {
         /** True if none of these transactions precedes a log that starts with this GTID state. */
         boolean isDisjointFrom(String previousGtids);
 
+        /** True if a transaction may be in an earlier log than {@link #previousGtids} suggests, and the summary lacks one. */
+        default boolean mayBeInEarlierLog(Summary summary) {
+            return false;
+        }
+
         /** The GTID of the transaction that begins with this line; null for any other line. */
         @Nullable
         String parseGtid(String line);
@@ -112,10 +117,15 @@ public final class ErrantTransactionExporter {
         try {
             if (!Files.exists(file)) {
                 Files.createDirectories(directory, DIRECTORY_PERMISSIONS);
-                Files.deleteIfExists(partialFile);
-                Files.createFile(partialFile, FILE_PERMISSIONS);
-                write(serverId, logs, partialFile, deadlineNanos);
-                selection.verifiedPositions(summarize(partialFile));
+                Path program = tools.find(selection.program());
+                int first = firstRelevantLog(program, logs, deadlineNanos);
+                Summary written =
+                        write(program, serverId, logs.subList(first, logs.size()), partialFile, deadlineNanos);
+                for (int step = 1; first > 0 && selection.mayBeInEarlierLog(written); step *= 2) {
+                    first = Math.max(0, first - step);
+                    written = write(program, serverId, logs.subList(first, logs.size()), partialFile, deadlineNanos);
+                }
+                selection.verifiedPositions(written);
                 DurableFiles.syncFile(partialFile);
                 Files.move(partialFile, file, StandardCopyOption.ATOMIC_MOVE);
                 DurableFiles.syncDirectory(directory);
@@ -130,9 +140,11 @@ public final class ErrantTransactionExporter {
         }
     }
 
-    private void write(String serverId, List<Path> logs, Path partialFile, long deadlineNanos)
+    /** Replaces the file with the selected transactions of these logs. */
+    private Summary write(Path program, String serverId, List<Path> logs, Path partialFile, long deadlineNanos)
             throws EngineException, IOException {
-        Path program = tools.find(selection.program());
+        Files.deleteIfExists(partialFile);
+        Files.createFile(partialFile, FILE_PERMISSIONS);
         Files.writeString(
                 partialFile,
                 "# Transactions of server " + serverId + " that the primary didn't have: " + selection.key() + "\n",
@@ -141,14 +153,15 @@ public final class ErrantTransactionExporter {
         List<String> command = new ArrayList<>();
         command.add(program.toString());
         command.addAll(selection.options());
-        for (Path log : relevantLogs(program, logs, deadlineNanos)) {
+        for (Path log : logs) {
             command.add(log.toString());
         }
         ExternalTools.run(OPERATION, command, partialFile, deadlineNanos);
+        return summarize(partialFile);
     }
 
-    /** The logs from the newest one that no errant transaction precedes; all logs if there is no such log. */
-    private List<Path> relevantLogs(Path program, List<Path> logs, long deadlineNanos)
+    /** The index of the newest log whose header lists no errant transaction; 0 if there is no such log. */
+    private int firstRelevantLog(Path program, List<Path> logs, long deadlineNanos)
             throws EngineException, IOException {
         for (int i = logs.size() - 1; i > 0; i--) {
             Path output = ExternalTools.createTempFile("log");
@@ -159,13 +172,13 @@ public final class ErrantTransactionExporter {
                 ExternalTools.run(OPERATION + ": reading " + logs.get(i), command, output, deadlineNanos);
                 String previousGtids = selection.previousGtids(Files.readAllLines(output, StandardCharsets.ISO_8859_1));
                 if (previousGtids != null && selection.isDisjointFrom(previousGtids)) {
-                    return logs.subList(i, logs.size());
+                    return i;
                 }
             } finally {
                 ExternalTools.deleteQuietly(output);
             }
         }
-        return logs;
+        return 0;
     }
 
     /** Counts the transactions in the file. A line can be as long as a row, so only its prefix is buffered. */

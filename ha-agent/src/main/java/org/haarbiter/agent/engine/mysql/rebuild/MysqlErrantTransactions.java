@@ -46,6 +46,12 @@ public record MysqlErrantTransactions(MysqlGtidSet gtids) implements ErrantTrans
         return gtids.minus(MysqlGtidSet.parse(previousGtids)).equals(gtids);
     }
 
+    /** A rotation does not wait for an {@code XA COMMIT}, whose GTID is then missing from the next log's header (seen on MySQL 9.7.4). */
+    @Override
+    public boolean mayBeInEarlierLog(ErrantTransactionExporter.Summary summary) {
+        return summary.transactions() < gtids.transactions();
+    }
+
     @Override
     public @Nullable String parseGtid(String line) {
         return line.startsWith(GTID_NEXT_PREFIX) && !line.startsWith(GTID_NEXT_AUTOMATIC)
