@@ -469,6 +469,7 @@ public final class FailoverBench implements Callable<Integer> {
                             TestCluster.GROUP,
                             failedServer,
                             "--yes",
+                            "--wait-timeout=300",
                             "--reason",
                             "errant transactions")
                     != 0) {

@@ -80,6 +80,7 @@ class RebuildIT {
                         TestCluster.GROUP,
                         oldPrimary.name(),
                         "--yes",
+                        "--wait-timeout=300",
                         "--reason",
                         "diverged history");
                 System.out.printf(
@@ -198,6 +199,7 @@ class RebuildIT {
                         TestCluster.GROUP,
                         oldPrimary.name(),
                         "--yes",
+                        "--wait-timeout=300",
                         "--reason",
                         "its log was reset");
                 assertThat(result.exitCode()).as(result.combined()).isZero();

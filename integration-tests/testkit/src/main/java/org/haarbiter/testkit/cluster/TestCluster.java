@@ -242,8 +242,8 @@ public final class TestCluster implements AutoCloseable {
     /** Rebuilds a member with {@code hactl}, and waits for the result. */
     void rebuild(String member) throws IOException {
         try {
-            CommandOutput hactl =
-                    HactlRunner.capture(this, "rebuild", GROUP, member, "--yes", "--reason", "errant transactions");
+            CommandOutput hactl = HactlRunner.capture(
+                    this, "rebuild", GROUP, member, "--yes", "--wait-timeout=300", "--reason", "errant transactions");
             if (hactl.exitCode() != 0) {
                 throw new IOException("hactl rebuild of " + member + " failed: " + hactl.combined());
             }
