@@ -9,7 +9,9 @@ import java.sql.SQLException;
 import java.sql.Statement;
 import java.time.Instant;
 import java.util.Objects;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executors;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.LockSupport;
@@ -36,10 +38,8 @@ public final class TutorialSqlClientMain {
         long id = 0;
         long lastNanos = 0;
         while (true) {
-            String primary = latest.get();
-            String url = "jdbc:mysql://" + primary
-                    + "/shop?openTelemetry=DISABLED&sslMode=DISABLED&allowPublicKeyRetrieval=true&connectTimeout=1000&socketTimeout=30000";
-            try (Connection connection = DriverManager.getConnection(url, "app", "App-pass-1");
+            String primary = Objects.requireNonNull(latest.get());
+            try (Connection connection = connect(primary, latest);
                     Statement statement = connection.createStatement()) {
                 while (true) {
                     statement.executeUpdate("INSERT INTO orders VALUES (" + ++id + ")");
@@ -53,6 +53,28 @@ public final class TutorialSqlClientMain {
                 System.err.println(Instant.now() + " " + primary + ": " + e);
             }
             LockSupport.parkNanos(PAUSE_NANOS);
+        }
+    }
+
+    /**
+     * Gives up when the health check selects another member, like {@code on-marked-down shutdown-sessions} in {@code conf/haproxy.cfg}. A
+     * demoted MySQL primary holds new connections for up to 1 s while it turns semi-sync off.
+     */
+    private static Connection connect(String primary, AtomicReference<String> latest) throws SQLException {
+        String url = "jdbc:mysql://" + primary
+                + "/shop?openTelemetry=DISABLED&sslMode=DISABLED&allowPublicKeyRetrieval=true&connectTimeout=1000&socketTimeout=30000";
+        FutureTask<Connection> attempt = new FutureTask<>(() -> DriverManager.getConnection(url, "app", "App-pass-1"));
+        new Thread(attempt).start();
+        while (!attempt.isDone()) {
+            if (!primary.equals(latest.get())) {
+                throw new SQLException("the health check has selected " + latest.get());
+            }
+            LockSupport.parkNanos(PAUSE_NANOS / 10);
+        }
+        try {
+            return attempt.get();
+        } catch (ExecutionException | InterruptedException e) {
+            throw new SQLException(e);
         }
     }
 
