@@ -727,13 +727,6 @@ public final class MysqlEngine extends SqlEngine {
             throw new EngineException(
                     operation + errant + ": " + unapplied + unappliedMessage(status, "STOP REPLICA; RESET REPLICA"));
         }
-        QueryResult purged = commands.run(operation + errant, "SELECT @@global.gtid_purged", deadline)
-                .get(0);
-        MysqlGtidSet retained = errant.minus(MysqlGtidSet.parse(purged.text(0, 0)));
-        if (!retained.equals(errant)) {
-            throw new EngineException(
-                    operation + errant + ": " + errant.minus(retained) + " were purged from the binary logs");
-        }
         return new MysqlErrantTransactions(errant);
     }
 

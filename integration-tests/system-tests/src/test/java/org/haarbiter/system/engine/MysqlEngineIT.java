@@ -42,6 +42,7 @@ import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 @Tag("servers")
@@ -101,8 +102,8 @@ class MysqlEngineIT extends SqlContract {
 
     /** A rotation does not wait for an XA COMMIT, whose GTID is then missing from the Previous_gtids event of the next log. */
     @ParameterizedTest
-    @ValueSource(ints = {1, 2})
-    void xaCommitThatWasOvertakenByRotationsIsExported(int rotations) throws Exception {
+    @CsvSource({"1, false", "2, false", "1, true"})
+    void xaCommitThatWasOvertakenByRotationsIsExported(int rotations, boolean restart) throws Exception {
         startLosslessGroup(2);
         EngineNode<SqlServer> primary = nodes.get(0);
         EngineNode<SqlServer> replica = nodes.get(1);
@@ -125,11 +126,30 @@ class MysqlEngineIT extends SqlContract {
         primary.server.executeAsRoot("SET GLOBAL rpl_semi_sync_source_enabled=0");
         commit.get();
         fence(primary);
+        if (restart) {
+            // A start adds the GTID to gtid_purged, although its log still exists.
+            primary.server.executeAsRoot("DO SLEEP(1)");
+            primary.server.restart();
+            primary.server.awaitReady(REBUILD_TIMEOUT);
+            primary.awaitState(ServerState.RUNNING);
+        }
 
         ErrantTransactions errant = Objects.requireNonNull(primary.engine.exportErrantTransactions(
                 replica.probe().received(), workDir.resolve("errant-transactions"), EngineNode.TIMEOUT));
         assertThat(errant.transactions()).isOne();
         assertThat(Files.readString(errant.file(), StandardCharsets.ISO_8859_1)).contains("XA COMMIT");
+    }
+
+    @Test
+    void exportOfPurgedErrantTransactionsFails() throws Exception {
+        startDivergedGroup();
+        EngineNode<SqlServer> oldPrimary = nodes.get(0);
+        oldPrimary.server.executeAsRoot("FLUSH NO_WRITE_TO_BINLOG BINARY LOGS");
+        oldPrimary.server.executeAsRoot("PURGE BINARY LOGS BEFORE NOW() + INTERVAL 1 DAY");
+        String primaryPosition = nodes.get(1).probe().received();
+        assertThatThrownBy(() -> oldPrimary.engine.exportErrantTransactions(
+                        primaryPosition, workDir.resolve("errant-transactions"), EngineNode.TIMEOUT))
+                .hasMessageContaining("were purged from the binary logs");
     }
 
     /** Crash recovery would copy such a page into the cloned data. */

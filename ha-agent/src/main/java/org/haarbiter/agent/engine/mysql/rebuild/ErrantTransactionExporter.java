@@ -58,6 +58,9 @@ public final class ErrantTransactionExporter {
         /** True if none of these transactions precedes a log that starts with this GTID state. */
         boolean isDisjointFrom(String previousGtids);
 
+        /** Fails if a transaction precedes the oldest log, which starts with this GTID state. This saves reading all logs. */
+        default void requireNotPurged(String previousGtids) throws EngineException {}
+
         /** True if a transaction may be in an earlier log than {@link #previousGtids} suggests, and the summary lacks one. */
         default boolean mayBeInEarlierLog(Summary summary) {
             return false;
@@ -163,7 +166,7 @@ public final class ErrantTransactionExporter {
     /** The index of the newest log whose header lists no errant transaction; 0 if there is no such log. */
     private int firstRelevantLog(Path program, List<Path> logs, long deadlineNanos)
             throws EngineException, IOException {
-        for (int i = logs.size() - 1; i > 0; i--) {
+        for (int i = logs.size() - 1; i >= 0; i--) {
             Path output = ExternalTools.createTempFile("log");
             try {
                 List<String> command = new ArrayList<>(List.of(program.toString()));
@@ -173,6 +176,9 @@ public final class ErrantTransactionExporter {
                 String previousGtids = selection.previousGtids(Files.readAllLines(output, StandardCharsets.ISO_8859_1));
                 if (previousGtids != null && selection.isDisjointFrom(previousGtids)) {
                     return i;
+                }
+                if (previousGtids != null && i == 0) {
+                    selection.requireNotPurged(previousGtids);
                 }
             } finally {
                 ExternalTools.deleteQuietly(output);
