@@ -7,6 +7,7 @@ import com.mysql.cj.jdbc.MysqlDataSource;
 import com.zaxxer.hikari.HikariDataSource;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.sql.Connection;
 import java.sql.DriverManager;
 import java.sql.ResultSet;
@@ -1003,10 +1004,30 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         }
     }
 
-    /**
-     * A deadlock: the end of the rebuild waits for commits, the commits wait for a replica, and the only replica waits
-     * for the rebuild.
-     */
+    @Test
+    void rebuildFailsIfServerCrashesAtEveryStart() throws Exception {
+        startDivergedGroup();
+        SqlServer server = nodes.get(0).server;
+        nodes.get(0).close();
+        // The test's own supervisor restarts MySQL once after a clone.
+        Files.writeString(
+                server.dataDir().resolveSibling("server.cnf"), "\nunknown_option=1\n", StandardOpenOption.APPEND);
+        // The agent recognizes a server by its process name and working directory.
+        Path crashingServer = Files.createSymbolicLink(workDir.resolve("mysqld"), Path.of("/bin/sh"));
+        String supervisor = "(for i in $(seq 100); do cd " + server.dataDir() + " && " + crashingServer
+                + " -c 'sleep 0.4; true' || break; done) >/dev/null 2>&1 &";
+        try (EngineNode<SqlServer> node =
+                newNode(server, engine(settings(server, TestAccount.AGENT.password(), supervisor)))) {
+            node.awaitState(ServerState.RUNNING);
+            assertThatThrownBy(() -> node.engine.rebuild(
+                            nodes.get(1).server.address(), (stage, done, total) -> {}, REBUILD_TIMEOUT))
+                    .hasMessageContaining("its process has exited 10 times");
+            assertThat(node.probe().rebuilding()).isTrue();
+        } finally {
+            Files.delete(crashingServer);
+        }
+    }
+
     @Test
     void stoppedAutomaticRebuildErasesNothing() throws Exception {
         startDivergedGroup();
@@ -1023,6 +1044,10 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         assertThat(rows(oldPrimary)).contains(107L);
     }
 
+    /**
+     * A deadlock: the end of the rebuild waits for commits, the commits wait for a replica, and the only replica waits
+     * for the rebuild.
+     */
     @Test
     void waitingCommitsDoNotBlockRebuildOfOnlyReplica() throws Exception {
         startLosslessGroup(2);

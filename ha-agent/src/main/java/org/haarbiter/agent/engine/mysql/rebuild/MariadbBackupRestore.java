@@ -402,8 +402,9 @@ public final class MariadbBackupRestore {
                 "SET GLOBAL read_only=1; STOP ALL SLAVES; RESET SLAVE ALL; RESET MASTER;"
                         + "SET GLOBAL gtid_binlog_state=" + SqlLiterals.quote(mergedState)
                         + "; SET GLOBAL gtid_slave_pos=" + SqlLiterals.quote(position);
+        StartFailureDetector detector = new StartFailureDetector(System.nanoTime());
         while (true) {
-            try (MysqlConnection session = awaitServer(oldDataDirectory)) {
+            try (MysqlConnection session = awaitServer(detector, oldDataDirectory)) {
                 session.run(statements, deadline);
                 break;
             } catch (MysqlException e) {
@@ -419,15 +420,16 @@ public final class MariadbBackupRestore {
         LOG.info("{}: completed at position {}", operation, mergedState);
     }
 
-    private MysqlConnection awaitServer(Path oldDataDirectory) throws EngineException {
+    private MysqlConnection awaitServer(StartFailureDetector detector, Path oldDataDirectory) throws EngineException {
         while (true) {
             try {
                 return local.openSession(statementDeadline());
             } catch (MysqlException e) {
-                if (System.nanoTime() - deadline >= 0) {
+                String failure = detector.check(local.locator());
+                if (failure != null || System.nanoTime() - deadline >= 0) {
                     throw new EngineException(
                             operation + ": the server does not respond after starting with the restored data ("
-                                    + e.getMessage()
+                                    + (failure != null ? failure : e.getMessage())
                                     + "): check its error log; the old data is in " + oldDataDirectory
                                     + " until the next rebuild deletes it",
                             e);

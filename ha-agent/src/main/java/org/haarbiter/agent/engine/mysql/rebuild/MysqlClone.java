@@ -469,6 +469,7 @@ public final class MysqlClone {
         long downSinceNanos = 0;
         boolean startRequested = false;
         String lastError = "the old process is still running";
+        StartFailureDetector detector = new StartFailureDetector(System.nanoTime());
         while (System.nanoTime() - deadline < 0) {
             try {
                 MysqlConnection session = connect();
@@ -486,6 +487,11 @@ public final class MysqlClone {
                 downSinceNanos = 0;
             } catch (MysqlException | IOException e) {
                 lastError = String.valueOf(e.getMessage());
+                String failure = detector.check(local.locator());
+                if (failure != null) {
+                    lastError = failure;
+                    break;
+                }
                 long now = System.nanoTime();
                 downSinceNanos = downSinceNanos == 0 ? now : downSinceNanos;
                 if (!startRequested && now - downSinceNanos >= SUPERVISOR_GRACE_NANOS && !local.isRunning()) {
@@ -496,7 +502,7 @@ public final class MysqlClone {
             LockSupport.parkNanos(POLL_NANOS / 5);
         }
         throw new EngineException(operation + ": the server has not restarted after the clone (" + lastError
-                + "): start it manually, or with systemd or server.start-command; then request another rebuild, which"
+                + "): check its error log, and start it manually, or with systemd or server.start-command; then request another rebuild, which"
                 + " reuses the clone unless the group has switched its primary");
     }
 
