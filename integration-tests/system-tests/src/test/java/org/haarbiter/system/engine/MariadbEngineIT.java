@@ -537,7 +537,7 @@ class MariadbEngineIT extends SqlContract {
         try (EngineNode<SqlServer> misconfigured =
                 newNode(server, engine(settings(server, TestAccount.AGENT.password(), "true")))) {
             misconfigured.awaitState(ServerState.RUNNING);
-            // Only the timeout ends the wait for the server, and the backup must finish within it on any machine.
+            // A short timeout ends the wait for the server, but the backup must finish within it on any machine.
             String failure = "";
             for (Duration timeout = Duration.ofSeconds(12);
                     timeout.compareTo(REBUILD_TIMEOUT) < 0 && !failure.contains("does not respond after");
