@@ -153,8 +153,7 @@ public final class ErrantTransactionExporter {
                 "# Transactions of server " + serverId + " that the primary didn't have: " + selection.key() + "\n",
                 StandardCharsets.UTF_8,
                 StandardOpenOption.APPEND);
-        List<String> command = new ArrayList<>();
-        command.add(program.toString());
+        List<String> command = new ArrayList<>(List.of(program.toString(), ExternalTools.NO_DEFAULTS));
         command.addAll(selection.options());
         for (Path log : logs) {
             command.add(log.toString());
@@ -169,7 +168,7 @@ public final class ErrantTransactionExporter {
         for (int i = logs.size() - 1; i >= 0; i--) {
             Path output = ExternalTools.createTempFile("log");
             try {
-                List<String> command = new ArrayList<>(List.of(program.toString()));
+                List<String> command = new ArrayList<>(List.of(program.toString(), ExternalTools.NO_DEFAULTS));
                 command.addAll(List.of(HEADER_OPTIONS));
                 command.add(logs.get(i).toString());
                 ExternalTools.run(OPERATION + ": reading " + logs.get(i), command, output, deadlineNanos);

@@ -17,6 +17,9 @@ import org.jspecify.annotations.Nullable;
  * may be higher than the database's.
  */
 public final class ExternalTools {
+    /** Must be the first argument. Without it, {@code mysqlbinlog} exits on settings such as {@code [client] default-character-set}. */
+    static final String NO_DEFAULTS = "--no-defaults";
+
     private static final List<String> NICE = List.of("nice", "-n", "39");
     private static final long VERSION_TIMEOUT_NANOS = 10_000_000_000L;
 
@@ -71,7 +74,7 @@ public final class ExternalTools {
     private static String version(Path program) throws EngineException {
         Path output = createTempFile("version");
         try {
-            Process process = new ProcessBuilder(program.toString(), "--version")
+            Process process = new ProcessBuilder(program.toString(), NO_DEFAULTS, "--version")
                     .redirectErrorStream(true)
                     .redirectOutput(output.toFile())
                     .start();

@@ -112,7 +112,7 @@ final class MariadbDataDirectory {
                 "-E",
                 OPTION_FILTER_SCRIPT,
                 incoming.resolve("backup-my.cnf").toString());
-        run(backupTool.toString(), "--no-defaults", "--prepare", "--target-dir=" + incoming);
+        run(backupTool.toString(), ExternalTools.NO_DEFAULTS, "--prepare", "--target-dir=" + incoming);
         // Neither program syncs its files to disk.
         run("sync", "-f", incoming.toString());
     }

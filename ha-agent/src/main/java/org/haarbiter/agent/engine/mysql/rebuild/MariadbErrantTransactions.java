@@ -119,7 +119,7 @@ public final class MariadbErrantTransactions implements ErrantTransactionExporte
                 .map(domain -> hasErrant(domain) ? forkPoint(domain) : head(domain))
                 .map(Gtid::toString)
                 .collect(Collectors.joining(","));
-        return List.of("--no-defaults", "-vv", "--gtid-strict-mode=0", "--start-position=" + start);
+        return List.of("-vv", "--gtid-strict-mode=0", "--start-position=" + start);
     }
 
     @Override

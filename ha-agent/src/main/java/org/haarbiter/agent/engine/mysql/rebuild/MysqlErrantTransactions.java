@@ -17,7 +17,7 @@ public record MysqlErrantTransactions(MysqlGtidSet gtids) implements ErrantTrans
 
     @Override
     public List<String> options() {
-        return List.of("--no-defaults", "-vv", "--include-gtids=" + gtids);
+        return List.of("-vv", "--include-gtids=" + gtids);
     }
 
     @Override

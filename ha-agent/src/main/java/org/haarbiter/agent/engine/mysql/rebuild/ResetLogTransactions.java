@@ -22,14 +22,11 @@ record ResetLogTransactions(ErrantTransactionExporter.Selection format, List<Str
     static ResetLogTransactions of(PositionKind kind, String lastWrite) {
         String key = "all from the reset of its binary log until " + lastWrite;
         if (kind == PositionKind.MYSQL_GTID) {
-            return new ResetLogTransactions(
-                    new MysqlErrantTransactions(MysqlGtidSet.parse("")), List.of("--no-defaults", "-vv"), key);
+            return new ResetLogTransactions(new MysqlErrantTransactions(MysqlGtidSet.parse("")), List.of("-vv"), key);
         }
         MariadbGtidSet empty = MariadbGtidSet.parse("");
         return new ResetLogTransactions(
-                new MariadbErrantTransactions(empty, empty, empty),
-                List.of("--no-defaults", "-vv", "--gtid-strict-mode=0"),
-                key);
+                new MariadbErrantTransactions(empty, empty, empty), List.of("-vv", "--gtid-strict-mode=0"), key);
     }
 
     @Override
