@@ -224,7 +224,7 @@ public final class MemberDemo implements Callable<Integer> {
         Demo.log("failed reads by ID and lookups of bound accounts in the north: " + failedReads + " (must be 0)");
         return passed
                 && failedReads == 0
-                && loss.readsDuringFailover() > 0
+                && !loss.readsWaitedForFailover()
                 && loss.returnedLoad().exitCode() == 0;
     }
 

@@ -42,9 +42,10 @@ class MemberCentresIT {
             assertThat(verification.lookups().failedWhileBound())
                     .as("failed lookups of bound accounts")
                     .isZero();
-            assertThat(loss.readsDuringFailover())
-                    .as("reads that did not wait for the new primary")
-                    .isPositive();
+            // MemberReadsIT covers reads while a group stays down.
+            assertThat(loss.readsWaitedForFailover())
+                    .as("all reads waited for the new primary")
+                    .isFalse();
             assertThat(loss.remoteReads())
                     .as("remote reads, such as lookups that demanded the primary while it was in the south")
                     .isPositive();

@@ -30,6 +30,9 @@ public final class MemberSiteLoss {
     private static final int RETURN_SECONDS = 8;
     private static final Duration TIMEOUT = Duration.ofMinutes(3);
 
+    /** On two cores, reads are sent three times a second and take up to 800 ms, so a shorter failover may contain none. */
+    private static final long MIN_SAMPLED_FAILOVER_MILLIS = 2_500;
+
     /**
      * The results of a run. Both recovery times start at the partition.
      *
@@ -50,7 +53,12 @@ public final class MemberSiteLoss {
             long readsDuringFailover,
             long remoteReads,
             boolean rebuilt,
-            CommandOutput returnedLoad) {}
+            CommandOutput returnedLoad) {
+        /** True if the failover was long enough to contain complete reads, but contained none. */
+        public boolean readsWaitedForFailover() {
+            return directMillis >= MIN_SAMPLED_FAILOVER_MILLIS && readsDuringFailover == 0;
+        }
+    }
 
     private MemberSiteLoss() {}
 
