@@ -324,7 +324,9 @@ public final class MemberFleet implements AutoCloseable {
             clusters.get(0).setWritable(INDEX, ALIAS, true);
             for (int i = 0; i < CLUSTERS; i++) {
                 ElasticsearchNode node = clusters.get(i).nodes().get(0);
-                cluster.agents().configureNode(SEARCH, ALIAS, i + 1, clusters.get(i), node);
+                // With the whole fleet on two cores, a node's garbage collection can exceed the default of 1,500 ms.
+                cluster.agents()
+                        .configureNode(SEARCH, ALIAS, i + 1, clusters.get(i), node, "probe-timeout-millis: 10000");
                 startAgent(node.name(), TestTopology.CLIENT_SITES.get(i));
             }
         }

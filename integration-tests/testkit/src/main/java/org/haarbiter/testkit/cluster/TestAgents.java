@@ -158,9 +158,14 @@ public final class TestAgents {
         return processes.configure(server.name(), topology.host(server.name()), config);
     }
 
-    /** Writes the configuration of an Elasticsearch node's agent. */
+    /** Writes the configuration of an Elasticsearch node's agent, with additional lines for its {@code server} section. */
     ChildProcess configureNode(
-            String groupName, String alias, int number, ElasticsearchCluster cluster, ElasticsearchNode node)
+            String groupName,
+            String alias,
+            int number,
+            ElasticsearchCluster cluster,
+            ElasticsearchNode node,
+            String... serverSettings)
             throws IOException {
         int index = cluster.nodes().indexOf(node);
         String config = """
@@ -190,6 +195,7 @@ public final class TestAgents {
                         spec.profile(),
                         number <= ELECTABLE_CLUSTERS,
                         alias);
+        config += String.join("\n", serverSettings).indent(2);
         return processes.configure(node.name(), topology.host(node.name()), config);
     }
 
