@@ -297,14 +297,17 @@ public final class VirtualNetwork implements AutoCloseable {
                 + first.port + " }\n");
     }
 
-    /** Drops traffic between the two sets of hosts, in both directions. */
+    /** Drops traffic between the two sets of hosts, in both directions at the same moment. */
     public void partition(List<Node> side, List<Node> others) throws IOException {
-        partitionOneWay(side, others);
-        partitionOneWay(others, side);
+        applyRules(dropRules(side, others) + dropRules(others, side));
     }
 
     /** Drops traffic from the senders to the receivers. The opposite direction is unaffected. */
     public void partitionOneWay(List<Node> senders, List<Node> receivers) throws IOException {
+        applyRules(dropRules(senders, receivers));
+    }
+
+    private String dropRules(List<Node> senders, List<Node> receivers) {
         StringBuilder rules = new StringBuilder();
         for (Node sender : senders) {
             for (Node receiver : receivers) {
@@ -316,7 +319,7 @@ public final class VirtualNetwork implements AutoCloseable {
                 appendLine(rules, "add element bridge testkit pairs {", sender.port, ".", receiver.port, "}");
             }
         }
-        applyRules(rules.toString());
+        return rules.toString();
     }
 
     /** Randomly drops the given percentage (1 to 100) of the packets to and from the host. */
