@@ -34,13 +34,14 @@ public final class MemberSiteLoss {
     private static final long MIN_SAMPLED_FAILOVER_MILLIS = 2_500;
 
     /**
-     * The results of a run. Both recovery times start at the partition.
+     * The results of a run. Both recovery times include the command that creates the partition.
      *
      * @param load the JSON output of {@code member load} in the north
      * @param verification the JSON output of {@code member verify} after the south's return, before any operator action
      * @param serviceMillis the time until the service acknowledged a binding in the group that lost its primary
      * @param directMillis the time until the new primary acknowledged a write of a bare database client in the north
      * @param readsDuringFailover the reads and lookups of that group's members that succeeded before that write
+     * @param readsWaitedForFailover true if the failover was long enough to contain complete reads, but contained none
      * @param remoteReads the queries for reads that the north sent to the south
      * @param rebuilt true if the old primary had errant transactions, and was rebuilt with {@code hactl}
      * @param returnedLoad the JSON output of {@code member load} in the south after its return
@@ -51,14 +52,10 @@ public final class MemberSiteLoss {
             long serviceMillis,
             long directMillis,
             long readsDuringFailover,
+            boolean readsWaitedForFailover,
             long remoteReads,
             boolean rebuilt,
-            CommandOutput returnedLoad) {
-        /** True if the failover was long enough to contain complete reads, but contained none. */
-        public boolean readsWaitedForFailover() {
-            return directMillis >= MIN_SAMPLED_FAILOVER_MILLIS && readsDuringFailover == 0;
-        }
-    }
+            CommandOutput returnedLoad) {}
 
     private MemberSiteLoss() {}
 
@@ -79,15 +76,18 @@ public final class MemberSiteLoss {
                 CompletableFuture.supplyAsync(() -> fleet.runLoad(north, LOAD_SECONDS, ledger));
         MemberFleet.awaitLedger(ledger, 1, load);
         long faultMillis;
+        long cutMillis;
         double directMillis;
         CommandOutput loadOutput;
         try (WriteWorkload direct = WriteWorkload.start(
                 cluster.dns().writeTarget(),
                 WriteWorkload.Config.of(4, MemberFleet.RATE).withHost(north.host()))) {
             MemberFleet.awaitLedger(ledger, PRE_FAULT_SECONDS * fleet.rate(), load);
-            fleet.cutSite(south.site());
+            // On a busy machine, the failover can end before the command returns.
             long faultNanos = System.nanoTime();
             faultMillis = System.currentTimeMillis();
+            fleet.cutSite(south.site());
+            cutMillis = System.currentTimeMillis();
             progress.accept("the south is partitioned, with " + primary.name()
                     + ", a master, and its service, consumer, brokers, cache and search cluster");
             awaitEndpoints(cluster, List.of(north), progress);
@@ -98,7 +98,7 @@ public final class MemberSiteLoss {
                     .firstNewMillis();
         }
         long remoteReads = remoteReads(north) - remoteReadsBefore;
-        long serviceMillis = firstBindingMillis(fleet, ledger, faultMillis) - faultMillis;
+        long serviceMillis = firstBindingMillis(fleet, ledger, cutMillis) - faultMillis;
 
         cluster.topology().network().healAll();
         progress.accept("the partition is healed");
@@ -112,12 +112,15 @@ public final class MemberSiteLoss {
             progress.accept(primary.name() + " has commits that were never acknowledged; running hactl rebuild");
             cluster.recover(TIMEOUT);
         }
+        long writableMillis = faultMillis + Math.round(directMillis);
+        long reads = countReads(fleet, ledger, cutMillis, writableMillis);
         return new Result(
                 loadOutput,
                 verification,
                 serviceMillis,
                 Math.round(directMillis),
-                countReads(fleet, ledger, faultMillis, faultMillis + Math.round(directMillis)),
+                reads,
+                reads == 0 && writableMillis - cutMillis >= MIN_SAMPLED_FAILOVER_MILLIS,
                 remoteReads,
                 rebuilt,
                 returnedLoad);

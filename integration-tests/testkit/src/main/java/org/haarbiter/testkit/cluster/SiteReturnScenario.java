@@ -158,8 +158,8 @@ public final class SiteReturnScenario {
         List<VirtualNetwork.Node> others = network.hosts();
         others.removeAll(lost);
         others.removeIf(cluster.topology().clientHost()::equals);
-        network.partition(lost, others);
         long lostNanos = System.nanoTime();
+        network.partition(lost, others);
         out.accept("site north is lost, with the primaries of " + groups.size() + " groups");
         for (LoadedGroup group : groups) {
             group.load().awaitOutageEnd(lostNanos, group.north().get(0).address(), TIMEOUT);
