@@ -399,8 +399,8 @@ final class MutantCatalog {
             mutant(
                     "a dead replica is marked out of sync while no other replica has the writes that it acknowledged",
                     master("rules/MembershipRules"),
-                    "                                && lastReport.received().covers(primary.received());",
-                    "                                && lastReport != primary;",
+                    "&& snapshot.hasCaughtUpSince(exitedNanos, lastReport);",
+                    "&& snapshot.probedAfter(exitedNanos, primary);",
                     12_000),
             mutant(
                     "an unsealed replica stays in sync after a failover",

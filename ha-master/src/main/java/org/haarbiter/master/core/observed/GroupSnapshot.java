@@ -235,6 +235,23 @@ public record GroupSnapshot(
         return reportedInCurrentTerm(lastReport) && lastReport.probedNanos() >= nanos;
     }
 
+    /**
+     * True if the replica has received a position that the primary had at or after this time. It need not be the latest one:
+     * under continuous writes, the reports of a distant replica may never reach that. An earlier position counts only
+     * if the primary's term, process, epoch and sync replicas are unchanged since it was probed.
+     */
+    public boolean hasCaughtUpSince(long nanos, ReceivedReport replica) {
+        ReceivedReport primary = reportOf(adopted().primary());
+        if (primary == null || !probedAfter(nanos, primary)) {
+            return false;
+        }
+        long unchangedSinceNanos = Math.max(
+                Math.max(primary.since().termNanos(), writableSinceNanos()),
+                Math.max(primary.since().stateNanos(), primary.since().syncReplicasNanos()));
+        return replica.received().covers(primary.received())
+                || positions.caughtUpNanos(replica.received()) >= Math.max(nanos, unchangedSinceNanos);
+    }
+
     /** True if the member is fresh and in this state. */
     public boolean isInState(ServerState expected, String member) {
         ReceivedReport lastReport = reports.get(member);

@@ -60,6 +60,7 @@ public record ReceivedReport(
      *     it is not
      * @param primaryUnreachableNanos when the current result of the probes of the primary's host was first reported
      * @param transferNanos when a rebuild was last reported as running, or as just ended; {@code firstSeenNanos} if never
+     * @param termNanos when the current accepted term was first reported
      */
     public record Since(
             long purgedNanos,
@@ -74,7 +75,8 @@ public record ReceivedReport(
             long fencedNanos,
             long writableNanos,
             long primaryUnreachableNanos,
-            long transferNanos) {}
+            long transferNanos,
+            long termNanos) {}
 
     /**
      * The errant transactions of this server, which is not replicating, relative to a writable primary. Empty if the
@@ -149,6 +151,7 @@ public record ReceivedReport(
                             report.writable() ? Long.MAX_VALUE : arrivedNanos,
                             report.writableEpoch() > 0 ? arrivedNanos : Long.MAX_VALUE,
                             arrivedNanos,
+                            arrivedNanos,
                             arrivedNanos),
                     arrivedNanos,
                     probedNanos,
@@ -217,7 +220,10 @@ public record ReceivedReport(
                                 : arrivedNanos,
                         isTransferring(previousReport) || isTransferring(report)
                                 ? arrivedNanos
-                                : previous.since().transferNanos()),
+                                : previous.since().transferNanos(),
+                        report.acceptedTerm() == previousReport.acceptedTerm()
+                                ? previous.since().termNanos()
+                                : arrivedNanos),
                 arrivedNanos,
                 probedNanos,
                 null,

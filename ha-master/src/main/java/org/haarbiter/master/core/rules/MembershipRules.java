@@ -43,8 +43,8 @@ final class MembershipRules {
                     .toList();
             // Compare with a probe of the primary after the exit. By then the dead replica's connection was closed and
             // its last acks had arrived, so that position includes everything it acknowledged.
+            long exitedNanos = deadReport.since().stateNanos();
             boolean covered = primary != null
-                    && snapshot.probedAfter(deadReport.since().stateNanos(), primary)
                     && (group.durability() != Durability.LOSSLESS
                             || primary.report().syncReplicas() <= others.size())
                     && snapshot.isInState(ServerState.RUNNING, group.primary())
@@ -54,9 +54,9 @@ final class MembershipRules {
                         ReceivedReport lastReport = snapshot.reportOf(m.name());
                         return lastReport != null
                                 && snapshot.isInState(ServerState.RUNNING, m.name())
-                                && snapshot.probedAfter(deadReport.since().stateNanos(), lastReport)
+                                && snapshot.probedAfter(exitedNanos, lastReport)
                                 && lastReport.report().receiving()
-                                && lastReport.received().covers(primary.received());
+                                && snapshot.hasCaughtUpSince(exitedNanos, lastReport);
                     });
             if (covered) {
                 return new Fire(
@@ -141,6 +141,8 @@ final class MembershipRules {
                 .filter(m -> !m.name().equals(name) && !snapshot.isInState(ServerState.DEAD, m.name()))
                 .toList();
         HighWaterMarks.Mark mark = lastReport.missedMark();
+        // A process that may have started from restored data does not show what earlier processes acknowledged.
+        long startedNanos = lastReport.since().stateNanos();
         return primary != null
                 && !LosslessProof.mayBeClone(snapshot, lastReport)
                 // It is not gone until the primary reports that; otherwise the lossless proof would miss its acks.
@@ -154,6 +156,7 @@ final class MembershipRules {
                             && snapshot.reportedInCurrentTerm(memberReport)
                             && memberReport.report().historyComplete()
                             && (!lastReport.unverified()
+                                    || snapshot.hasCaughtUpSince(startedNanos, memberReport)
                                     || memberReport.received().covers(group.committedPart(primary.received())))
                             && (mark == null || memberReport.received().covers(group.committedPart(mark.received())))
                             && memberReport.received().covers(group.committedPart(lastReport.received()));

@@ -117,11 +117,10 @@ final class SemiSyncRules {
         }
         int targetAcks = Math.min(primary.report().requiredAcks(), group.desiredAcks());
         // An agent that was told to lower the acks may still do so, until it probes after a later response.
-        if (!snapshot.probedAfter(
-                Math.max(
-                        snapshot.timestamps().acksLoweredNanos() + 1,
-                        snapshot.leadership().leaderSinceNanos()),
-                primary)) {
+        long goalSentNanos = Math.max(
+                snapshot.timestamps().acksLoweredNanos() + 1,
+                snapshot.leadership().leaderSinceNanos());
+        if (!snapshot.probedAfter(goalSentNanos, primary)) {
             return new Skip(group.primary() + " is not yet known to have applied its latest goal");
         }
         // The report of a long-delayed heartbeat is stale: the setting may have been changed again since.
@@ -130,14 +129,11 @@ final class SemiSyncRules {
             return new Skip("the latest probe of " + group.primary() + " is too old");
         }
         // Earlier commits may have waited for fewer acks, so the new number of replicas must have received them too.
-        long caughtUp = !snapshot.probedAfter(primary.since().requiredAcksNanos(), primary)
-                ? 0
-                : snapshot.reachableReplicas().stream()
-                        .map(m -> snapshot.reports().get(m.name()))
-                        .filter(r -> r != null
-                                && r.report().receiving()
-                                && r.received().covers(primary.received()))
-                        .count();
+        long raisedNanos = Math.max(goalSentNanos, primary.since().requiredAcksNanos());
+        long caughtUp = snapshot.reachableReplicas().stream()
+                .map(m -> snapshot.reports().get(m.name()))
+                .filter(r -> r != null && r.report().receiving() && snapshot.hasCaughtUpSince(raisedNanos, r))
+                .count();
         if (caughtUp < targetAcks) {
             return new Skip(
                     caughtUp + " replica(s) are known to have all commits from before the required acks were raised to "
