@@ -162,8 +162,15 @@ public final class SiteReturnScenario {
         network.partition(lost, others);
         out.accept("site north is lost, with the primaries of " + groups.size() + " groups");
         for (LoadedGroup group : groups) {
-            group.load().awaitOutageEnd(lostNanos, group.north().get(0).address(), TIMEOUT);
-            out.accept(group.name() + " has failed over to " + cluster.api().awaitSteady(group.name(), TIMEOUT));
+            SqlServer oldPrimary = group.north().get(0);
+            group.load().awaitOutageEnd(lostNanos, oldPrimary.address(), TIMEOUT);
+            // The master in the lost site may still name the old primary until it steps down.
+            String primary = Polling.await(group.name() + " is steady with a new primary", TIMEOUT)
+                    .pollInterval(POLL_INTERVAL)
+                    .until(
+                            () -> cluster.api().awaitSteady(group.name(), TIMEOUT),
+                            name -> !name.equals(oldPrimary.name()));
+            out.accept(group.name() + " has failed over to " + primary);
         }
     }
 
