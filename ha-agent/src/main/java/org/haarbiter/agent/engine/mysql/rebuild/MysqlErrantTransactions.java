@@ -49,7 +49,7 @@ public record MysqlErrantTransactions(MysqlGtidSet gtids) implements ErrantTrans
     /** {@code gtid_purged} is no substitute: a restart adds a GTID of {@link #mayBeInEarlierLog} to it, although its log exists. */
     @Override
     public void requireNotPurged(String previousGtids) throws EngineException {
-        MysqlGtidSet purged = gtids.minus(gtids.minus(MysqlGtidSet.parse(previousGtids)));
+        MysqlGtidSet purged = gtids.intersect(MysqlGtidSet.parse(previousGtids));
         if (!purged.isEmpty()) {
             throw new EngineException(
                     "exporting the errant transactions " + gtids + ": " + purged + " were purged from the binary logs");
