@@ -29,7 +29,6 @@ import org.haarbiter.testkit.cluster.EnumNames;
 import org.haarbiter.testkit.cluster.FailoverRun;
 import org.haarbiter.testkit.cluster.Fault;
 import org.haarbiter.testkit.cluster.HaSystem;
-import org.haarbiter.testkit.cluster.HactlRunner;
 import org.haarbiter.testkit.cluster.PollingClients;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
@@ -463,18 +462,7 @@ public final class FailoverBench implements Callable<Integer> {
                 .awaitRecoveredOrDiverged(TestCluster.GROUP, cluster.spec().members(), START_TIMEOUT)) {
             System.out.println("         " + failedServer + " has errant transactions, so the arbiter keeps it"
                     + " fenced; rebuilding it");
-            if (HactlRunner.run(
-                            cluster,
-                            "rebuild",
-                            TestCluster.GROUP,
-                            failedServer,
-                            "--yes",
-                            "--wait-timeout=300",
-                            "--reason",
-                            "errant transactions")
-                    != 0) {
-                throw new IOException("hactl rebuild of " + failedServer + " failed");
-            }
+            cluster.rebuild(failedServer);
         }
     }
 

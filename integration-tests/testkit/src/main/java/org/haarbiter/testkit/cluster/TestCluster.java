@@ -240,7 +240,7 @@ public final class TestCluster implements AutoCloseable {
     }
 
     /** Rebuilds a member with {@code hactl}, and waits for the result. */
-    void rebuild(String member) throws IOException {
+    public void rebuild(String member) throws IOException {
         try {
             CommandOutput hactl = HactlRunner.capture(
                     this, "rebuild", GROUP, member, "--yes", "--wait-timeout=300", "--reason", "errant transactions");
