@@ -249,7 +249,8 @@ public record GroupSnapshot(
                 Math.max(primary.since().termNanos(), writableSinceNanos()),
                 Math.max(primary.since().stateNanos(), primary.since().syncReplicasNanos()));
         return replica.received().covers(primary.received())
-                || positions.caughtUpNanos(replica.received()) >= Math.max(nanos, unchangedSinceNanos);
+                || positions.caughtUpWithWaitingCommitsNanos(replica.received())
+                        >= Math.max(nanos, unchangedSinceNanos);
     }
 
     /** True if the member is fresh and in this state. */

@@ -20,6 +20,12 @@ public final class PositionHistory {
     private static final int MAX_CHARACTERS = 1_000_000;
 
     /**
+     * MySQL's position omits commits that wait for acks. They form at most two commit groups, one in the commit stage and
+     * one queued for it, so the position contains them after it has advanced twice.
+     */
+    private static final int WAITING_COMMIT_GROUPS = 2;
+
+    /**
      * One position of the primary, with its time.
      *
      * @param probedNanos a lower bound for the start of the probe that read the position
@@ -76,6 +82,18 @@ public final class PositionHistory {
             Sample sample = samples.get(i);
             if (sample.probedNanos() != Long.MIN_VALUE && position.covers(sample.position())) {
                 return sample.probedNanos();
+            }
+        }
+        return Long.MIN_VALUE;
+    }
+
+    /**
+     * Like {@link #caughtUpNanos}, but the position also covers the commits that were waiting for acks at that time.
+     */
+    public long caughtUpWithWaitingCommitsNanos(Position position) {
+        for (int i = samples.size() - 1; i >= WAITING_COMMIT_GROUPS; i--) {
+            if (position.covers(samples.get(i).position())) {
+                return samples.get(i - WAITING_COMMIT_GROUPS).probedNanos();
             }
         }
         return Long.MIN_VALUE;

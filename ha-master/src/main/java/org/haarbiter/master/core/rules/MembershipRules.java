@@ -47,6 +47,9 @@ final class MembershipRules {
             boolean covered = primary != null
                     && (group.durability() != Durability.LOSSLESS
                             || primary.report().syncReplicas() <= others.size())
+                    // A waiting commit may have the dead replica's ack, and is not in the position yet. With too few
+                    // other replicas it completes only after the required acks are lowered.
+                    && (primary.report().waitingMillis() <= 0 || others.size() < group.requiredAcks())
                     && snapshot.isInState(ServerState.RUNNING, group.primary())
                     && primary.report().writableEpoch() == group.epoch()
                     && !others.isEmpty()
