@@ -396,11 +396,15 @@ final class MutantCatalog {
                     "if (primary == null || !primary.isFenced(group.epoch())) {",
                     "if (primary == null) {",
                     12_000),
-            mutant(
+            new Mutant(
                     "a dead replica is marked out of sync while no other replica has the writes that it acknowledged",
                     master("rules/MembershipRules"),
-                    "&& snapshot.hasCaughtUpSince(exitedNanos, lastReport);",
-                    "&& snapshot.probedAfter(exitedNanos, primary);",
+                    List.of(
+                            "&& snapshot.hasCaughtUpSince(exitedNanos, lastReport);",
+                            "&& snapshot.probedAfter(exitedNanos, primary);",
+                            "&& (primary.report().waitingMillis() <= 0 || others.size() < group.requiredAcks())",
+                            ""),
+                    1,
                     12_000),
             mutant(
                     "an unsealed replica stays in sync after a failover",
@@ -459,12 +463,6 @@ final class MutantCatalog {
                     "null",
                     12_000),
             mutant(
-                    "a restarted server is repointed by a goal for the previous process",
-                    agent("Reconciler"),
-                    " || !heartbeats.isGoalForCurrentProcess()) {",
-                    ") {",
-                    12_000),
-            mutant(
                     "DNS accepts an update with an older epoch",
                     sim("SimDns"),
                     "if (desired.epoch() <= epoch(primaryZone, group)) {",
@@ -494,6 +492,12 @@ final class MutantCatalog {
      * them.
      */
     static final List<Mutant> RARE = List.of(
+            mutant(
+                    "a restarted server is repointed by a goal for the previous process",
+                    agent("Reconciler"),
+                    " || !heartbeats.isGoalForCurrentProcess()) {",
+                    ") {",
+                    30_000),
             mutant(
                     "a restarted Redis replica that was far behind is preferred to one that kept running",
                     master("rules/FullRestartRecovery"),

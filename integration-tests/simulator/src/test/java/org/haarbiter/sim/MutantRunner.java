@@ -174,7 +174,10 @@ final class MutantRunner {
             long seed = recordedSeed != null && index < 0 ? recordedSeed : mutant.firstSeed() + index * mutant.step();
             Object result = run.invoke(null, seed);
             Object invariant = result.getClass().getMethod("invariant").invoke(result);
-            if (invariant != null && (mutant.invariant() == null || invariant.equals(mutant.invariant()))) {
+            if (invariant != null
+                    && (mutant.invariant() == null || invariant.equals(mutant.invariant()))
+                    // A seed that fails without the mutant too would catch every mutant.
+                    && Simulation.run(seed).invariant() == null) {
                 Object message = result.getClass().getMethod("message").invoke(result);
                 return new Result(mutant, seed, invariant.toString(), String.valueOf(message), millisSince(start));
             }
