@@ -14,7 +14,7 @@ usage: scripts/test.sh [--containers | --full]
                Installs these servers, BIND, Knot and Prometheus if they are missing.
   --containers Only the tests of the images and compose.yaml, about 10 minutes. Uses the running Docker engine, or as root starts
                one. Needs no registry; variables such as HA_MYSQL_IMAGE select other images (docs/contributing/development.md).
-  --full       Every test, about 2 hours: also Error Prone, 2,000 seeds, mutants, packages, containers, the browser and the documentation site.
+  --full       Every test, 2 to 3 hours: also Error Prone, 2,000 seeds, mutants, packages, containers, the browser and the documentation site.
                Also installs Valkey, the newest Redis, RocketMQ, PowerDNS, HAProxy, Chromium, systemd-nspawn and Sentinel clients.
 
 Tests that partition the network or mount a file system need root with CAP_SYS_ADMIN. Otherwise they are listed as skipped.
