@@ -37,12 +37,12 @@ public final class SiteReturnScenario {
     private static final Duration POLL_INTERVAL = Duration.ofMillis(200);
     private static final double MIB = 1 << 20;
 
-    /** Allows for packet headers and socket buffers. */
+    /** Allows for packet headers and the poll interval. */
     private static final double BANDWIDTH_TOLERANCE = 1.25;
 
     private record LoadedGroup(String name, List<SqlServer> servers, List<SqlServer> north, WriteWorkload load) {}
 
-    /** The bytes that a host had received at a time. */
+    /** The bytes that a host had received and read at a time. */
     private record Sample(long nanos, long bytes) {}
 
     private final TestCluster cluster;
@@ -222,14 +222,28 @@ public final class SiteReturnScenario {
     }
 
     private Sample sample(SqlServer server) throws IOException {
-        for (String line : Files.readAllLines(
-                Path.of("/proc/" + cluster.agent(server.name()).pid() + "/net/dev"))) {
+        Path net = Path.of("/proc/" + cluster.agent(server.name()).pid() + "/net");
+        for (String line : Files.readAllLines(net.resolve("dev"))) {
             String[] fields = line.strip().split("[: ]+", -1);
             if (fields[0].equals("eth0")) {
-                return new Sample(System.nanoTime(), Long.parseLong(fields[1]));
+                return new Sample(System.nanoTime(), Long.parseLong(fields[1]) - unreadBytes(net));
             }
         }
         throw new IOException("the host of " + server.name() + " has no eth0");
+    }
+
+    /** The bytes in a host's TCP receive buffers. A throttle paces the reads, and the kernel may buffer tens of MiB ahead of them. */
+    private static long unreadBytes(Path net) throws IOException {
+        long bytes = 0;
+        for (Path table : List.of(net.resolve("tcp"), net.resolve("tcp6"))) {
+            List<String> lines = Files.exists(table) ? Files.readAllLines(table) : List.of();
+            for (int i = 1; i < lines.size(); i++) {
+                // The fifth column is tx_queue:rx_queue, in hexadecimal.
+                String queues = lines.get(i).strip().split(" +", -1)[4];
+                bytes += Long.parseLong(queues.substring(queues.indexOf(':') + 1), 16);
+            }
+        }
+        return bytes;
     }
 
     private void checkRebuilds() throws IOException {
