@@ -13,6 +13,7 @@ import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerChange.Purpose;
+import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.WindowedMax;
 import org.haarbiter.master.core.observed.EpochReports;
 import org.haarbiter.master.core.observed.GroupSnapshot;
@@ -275,7 +276,9 @@ final class GroupTracker {
             history.add(
                     latest.probedNanos(),
                     latest.received(),
-                    latest.report().received().length());
+                    latest.report().received().length(),
+                    latest.report().state() != ServerState.RUNNING
+                            || latest.report().waitingMillis() > 0);
         }
     }
 

@@ -402,7 +402,7 @@ final class MutantCatalog {
                     List.of(
                             "&& snapshot.hasCaughtUpSince(exitedNanos, lastReport);",
                             "&& snapshot.probedAfter(exitedNanos, primary);",
-                            "&& (primary.report().waitingMillis() <= 0 || others.size() < group.requiredAcks())",
+                            "&& !snapshot.mayLackPartlyAckedCommit(exitedNanos, lastReport)",
                             ""),
                     1,
                     12_000),

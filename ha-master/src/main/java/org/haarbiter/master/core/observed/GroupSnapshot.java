@@ -238,18 +238,42 @@ public record GroupSnapshot(
     /**
      * True if the replica has received a position that the primary had at or after this time. It need not be the latest one:
      * under continuous writes, the reports of a distant replica may never reach that. An earlier position counts only
-     * if the primary's term, process, epoch and sync replicas are unchanged since it was probed.
+     * if it contains the commits that were waiting for acks (see {@link PositionHistory}).
      */
     public boolean hasCaughtUpSince(long nanos, ReceivedReport replica) {
         ReceivedReport primary = reportOf(adopted().primary());
-        if (primary == null || !probedAfter(nanos, primary)) {
+        return primary != null
+                && probedAfter(nanos, primary)
+                && (replica.received().covers(primary.received()) || coversWaitingCommits(nanos, primary, replica));
+    }
+
+    /**
+     * True if the replica may lack a commit that had some of its acks at this time, even if it has the primary's position.
+     * MySQL omits such a commit from its position, and still counts the ack of a replica that has disconnected since.
+     */
+    public boolean mayLackPartlyAckedCommit(long nanos, ReceivedReport replica) {
+        ReceivedReport primary = reportOf(adopted().primary());
+        if (primary == null) {
+            return true;
+        }
+        if (adopted().positionKind().maxRequiredAcks() <= 1) {
             return false;
         }
+        // Lowering the required acks completes such commits, but only a later probe has them in its position.
+        boolean firstAckCompletes = primary.report().requiredAcks() <= 1
+                && primary.report().waitingMillis() <= 0
+                && probedAfter(primary.since().requiredAcksNanos(), primary);
+        return !(firstAckCompletes && replica.received().covers(adopted().committedPart(primary.received())))
+                && !coversWaitingCommits(nanos, primary, replica);
+    }
+
+    /** The history counts only from the last change of the primary's term, process, epoch or sync replicas. */
+    private boolean coversWaitingCommits(long nanos, ReceivedReport primary, ReceivedReport replica) {
         long unchangedSinceNanos = Math.max(
                 Math.max(primary.since().termNanos(), writableSinceNanos()),
                 Math.max(primary.since().stateNanos(), primary.since().syncReplicasNanos()));
-        return replica.received().covers(primary.received())
-                || positions.caughtUpWithWaitingCommitsNanos(replica.received())
+        return reportedInCurrentTerm(primary)
+                && positions.caughtUpWithWaitingCommitsNanos(replica.received())
                         >= Math.max(nanos, unchangedSinceNanos);
     }
 

@@ -1,7 +1,9 @@
 package org.haarbiter.master.core.observed;
 
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
+import java.util.function.ToLongFunction;
 import org.haarbiter.common.model.position.Position;
 import org.jspecify.annotations.Nullable;
 
@@ -26,14 +28,25 @@ public final class PositionHistory {
     private static final int WAITING_COMMIT_GROUPS = 2;
 
     /**
+     * An unchanged position omits no commit after this many probes. An agent reports a commit as stuck from the second
+     * probe that sees it. It reads the position first, so a commit that ends during that probe shows only in the third.
+     */
+    private static final int IDLE_PROBES = 3;
+
+    /**
      * One position of the primary, with its time.
      *
      * @param probedNanos a lower bound for the start of the probe that read the position
+     * @param completeNanos the position contains the commits that were waiting for acks at this time;
+     *     {@link Long#MIN_VALUE} if no such time is known
      */
-    private record Sample(long probedNanos, Position position, int characters) {}
+    private record Sample(long probedNanos, long completeNanos, Position position, int characters) {}
 
     private final List<Sample> samples = new ArrayList<>();
     private int characters;
+
+    /** The latest consecutive probes that read the newest position and reported no stuck commit, oldest first. */
+    private final long[] idleProbesNanos = new long[IDLE_PROBES];
 
     /**
      * Records the primary's exact position at the time of a probe. The arrival time is not usable: a heartbeat can be
@@ -41,19 +54,37 @@ public final class PositionHistory {
      *
      * @param probedNanos a lower bound for the start of the probe; {@link Long#MIN_VALUE} if unknown
      * @param length the length of the position in text form, in characters
+     * @param mayBeStuck the probe found a stuck commit, or could not rule one out
      */
-    public void add(long probedNanos, Position position, int length) {
-        int last = samples.size() - 1;
-        if (last >= 0 && samples.get(last).position().equals(position)) {
+    public void add(long probedNanos, Position position, int length, boolean mayBeStuck) {
+        int count = samples.size();
+        boolean unchanged = position.equals(newest());
+        if (!unchanged || mayBeStuck) {
+            Arrays.fill(idleProbesNanos, Long.MIN_VALUE);
+        }
+        // Several heartbeats may report the same probe.
+        if (!mayBeStuck && probedNanos > idleProbesNanos[IDLE_PROBES - 1]) {
+            System.arraycopy(idleProbesNanos, 1, idleProbesNanos, 0, IDLE_PROBES - 1);
+            idleProbesNanos[IDLE_PROBES - 1] = probedNanos;
+        }
+        if (unchanged) {
+            Sample last = samples.get(count - 1);
             samples.set(
-                    last,
+                    count - 1,
                     new Sample(
-                            Math.max(probedNanos, samples.get(last).probedNanos()),
+                            Math.max(probedNanos, last.probedNanos()),
+                            Math.max(idleProbesNanos[0], last.completeNanos()),
                             position,
-                            samples.get(last).characters()));
+                            last.characters()));
             return;
         }
-        samples.add(new Sample(probedNanos, position, length));
+        long completeNanos =
+                count == 0 ? Long.MIN_VALUE : samples.get(count - 1).completeNanos();
+        if (count >= WAITING_COMMIT_GROUPS) {
+            completeNanos = Math.max(
+                    completeNanos, samples.get(count - WAITING_COMMIT_GROUPS).probedNanos());
+        }
+        samples.add(new Sample(probedNanos, completeNanos, position, length));
         characters += length;
         while (samples.size() > MAX_SAMPLES || (characters > MAX_CHARACTERS && samples.size() > 2)) {
             for (int i = samples.size() / 2; i > 0; i -= 2) {
@@ -78,22 +109,22 @@ public final class PositionHistory {
      * none.
      */
     public long caughtUpNanos(Position position) {
-        for (int i = samples.size() - 1; i >= 0; i--) {
-            Sample sample = samples.get(i);
-            if (sample.probedNanos() != Long.MIN_VALUE && position.covers(sample.position())) {
-                return sample.probedNanos();
-            }
-        }
-        return Long.MIN_VALUE;
+        return latestCovered(position, Sample::probedNanos);
     }
 
     /**
      * Like {@link #caughtUpNanos}, but the position also covers the commits that were waiting for acks at that time.
      */
     public long caughtUpWithWaitingCommitsNanos(Position position) {
-        for (int i = samples.size() - 1; i >= WAITING_COMMIT_GROUPS; i--) {
-            if (position.covers(samples.get(i).position())) {
-                return samples.get(i - WAITING_COMMIT_GROUPS).probedNanos();
+        return latestCovered(position, Sample::completeNanos);
+    }
+
+    private long latestCovered(Position position, ToLongFunction<Sample> time) {
+        for (int i = samples.size() - 1; i >= 0; i--) {
+            Sample sample = samples.get(i);
+            long nanos = time.applyAsLong(sample);
+            if (nanos != Long.MIN_VALUE && position.covers(sample.position())) {
+                return nanos;
             }
         }
         return Long.MIN_VALUE;

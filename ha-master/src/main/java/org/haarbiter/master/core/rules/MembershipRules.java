@@ -47,9 +47,6 @@ final class MembershipRules {
             boolean covered = primary != null
                     && (group.durability() != Durability.LOSSLESS
                             || primary.report().syncReplicas() <= others.size())
-                    // A waiting commit may have the dead replica's ack, and is not in the position yet. With too few
-                    // other replicas it completes only after the required acks are lowered.
-                    && (primary.report().waitingMillis() <= 0 || others.size() < group.requiredAcks())
                     && snapshot.isInState(ServerState.RUNNING, group.primary())
                     && primary.report().writableEpoch() == group.epoch()
                     && !others.isEmpty()
@@ -59,6 +56,7 @@ final class MembershipRules {
                                 && snapshot.isInState(ServerState.RUNNING, m.name())
                                 && snapshot.probedAfter(exitedNanos, lastReport)
                                 && lastReport.report().receiving()
+                                && !snapshot.mayLackPartlyAckedCommit(exitedNanos, lastReport)
                                 && snapshot.hasCaughtUpSince(exitedNanos, lastReport);
                     });
             if (covered) {
@@ -161,6 +159,8 @@ final class MembershipRules {
                             && (!lastReport.unverified()
                                     || snapshot.hasCaughtUpSince(startedNanos, memberReport)
                                     || memberReport.received().covers(group.committedPart(primary.received())))
+                            && !(lastReport.unverified()
+                                    && snapshot.mayLackPartlyAckedCommit(startedNanos, memberReport))
                             && (mark == null || memberReport.received().covers(group.committedPart(mark.received())))
                             && memberReport.received().covers(group.committedPart(lastReport.received()));
                 });

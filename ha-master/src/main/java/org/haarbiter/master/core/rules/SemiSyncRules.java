@@ -2,6 +2,7 @@ package org.haarbiter.master.core.rules;
 
 import java.util.Locale;
 import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.ServerState;
 import org.haarbiter.master.core.observed.EligibilityCheck;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
@@ -40,9 +41,18 @@ final class SemiSyncRules {
                 ? report.syncReplicas() + " sync replica(s) attached, " + required + " required, for "
                         + shortfallNanos / 1_000_000 + " ms"
                 : "a commit has waited " + report.waitingMillis() + " ms for an acknowledgement";
+        // Waiting for replicas that have exited would only block writes. They count until the waiting commits complete.
+        boolean blockedByExits = tooFew
+                && waitedNanos > 0
+                && report.syncReplicas() > 0
+                && group.replicas().stream()
+                                .filter(m -> !snapshot.isInState(ServerState.DEAD, m.name()))
+                                .count()
+                        < required;
         // Count from when the current required acks were first reported; earlier waits were caused by another value.
-        if (snapshot.nowNanos() - primary.since().requiredAcksNanos() < timeoutNanos
-                || Math.max(shortfallNanos, waitedNanos) < timeoutNanos) {
+        if (!blockedByExits
+                && (snapshot.nowNanos() - primary.since().requiredAcksNanos() < timeoutNanos
+                        || Math.max(shortfallNanos, waitedNanos) < timeoutNanos)) {
             return new Skip(
                     evidence + "; the timeout is " + snapshot.timeouts().waits().syncReplicaTimeoutMillis() + " ms");
         }

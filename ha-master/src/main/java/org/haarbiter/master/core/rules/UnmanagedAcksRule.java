@@ -84,6 +84,7 @@ final class UnmanagedAcksRule {
                 .map(replica -> snapshot.reportOf(replica.name()))
                 .filter(replica -> replica != null
                         && replica.report().receiving()
+                        && !snapshot.mayLackPartlyAckedCommit(primary.since().syncReplicasNanos(), replica)
                         && replica.received().covers(primary.received()))
                 .count();
         return caughtUp >= group.requiredAcks();
