@@ -337,6 +337,11 @@ final class GroupViewBuilder {
         if (group == null) {
             return "the group is not adopted";
         }
+        for (ReceivedReport report : reports.values()) {
+            if (report.isTransferring() && snapshot.isFresh(report.report().member())) {
+                return report.report().member() + " is being rebuilt; no other automatic action applies";
+            }
+        }
         return state == GroupState.OK
                 ? "healthy: " + group.primary() + " is writable at epoch " + group.epoch() + ", and no action is needed"
                 : "no automatic action applies; the remaining problems need an operator or more time";
