@@ -127,7 +127,7 @@ final class GroupTracker {
         this.heartbeatTimeoutNanos = Timeouts.nanos(timeouts.heartbeatTimeoutMillis());
         this.longCommitWaitMillis = timeouts.waits().syncReplicaTimeoutMillis() / 2;
         this.backoff = new EvaluationBackoff(name, heartbeatTimeoutNanos);
-        this.highWaterMarks = new HighWaterMarks(heartbeatTimeoutNanos);
+        this.highWaterMarks = new HighWaterMarks(heartbeatTimeoutNanos, history);
         this.writeAvailability = new WriteAvailabilityTracker(heartbeatTimeoutNanos);
     }
 
@@ -278,7 +278,7 @@ final class GroupTracker {
                     latest.received(),
                     latest.report().received().length(),
                     latest.report().state() != ServerState.RUNNING
-                            || latest.report().waitingMillis() > 0);
+                            || latest.report().waitingMillis() != 0);
         }
     }
 

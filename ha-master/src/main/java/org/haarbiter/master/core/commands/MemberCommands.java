@@ -78,6 +78,12 @@ final class MemberCommands {
                         + ", and without " + name + " the group has " + otherReplicas
                         + " replica(s) (stop the server of " + name + " first)");
             }
+            if (snapshot.mayLackPartlyAckedCommit(primary.since().syncReplicasNanos(), primary)) {
+                return CommandOutcome.rejected(
+                        name + " cannot be removed yet: it may have acknowledged a commit that is still waiting on "
+                                + group.primary()
+                                + " (retry in a few seconds; if writes stay blocked, start or add a replica first)");
+            }
             minPosition = primary.report().received();
         }
         return CommandOutcome.accepted(

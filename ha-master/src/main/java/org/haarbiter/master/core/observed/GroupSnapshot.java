@@ -248,10 +248,10 @@ public record GroupSnapshot(
     }
 
     /**
-     * True if the replica may lack a commit that had some of its acks at this time, even if it has the primary's position.
+     * True if the member may lack a commit that had some of its acks at this time, even if it has the primary's position.
      * MySQL omits such a commit from its position, and still counts the ack of a replica that has disconnected since.
      */
-    public boolean mayLackPartlyAckedCommit(long nanos, ReceivedReport replica) {
+    public boolean mayLackPartlyAckedCommit(long nanos, ReceivedReport member) {
         ReceivedReport primary = reportOf(adopted().primary());
         if (primary == null) {
             return true;
@@ -261,10 +261,9 @@ public record GroupSnapshot(
         }
         // Lowering the required acks completes such commits, but only a later probe has them in its position.
         boolean firstAckCompletes = primary.report().requiredAcks() <= 1
-                && primary.report().waitingMillis() <= 0
                 && probedAfter(primary.since().requiredAcksNanos(), primary);
-        return !(firstAckCompletes && replica.received().covers(adopted().committedPart(primary.received())))
-                && !coversWaitingCommits(nanos, primary, replica);
+        return !(firstAckCompletes && member.received().covers(adopted().committedPart(primary.received())))
+                && !coversWaitingCommits(nanos, primary, member);
     }
 
     /** The history counts only from the last change of the primary's term, process, epoch or sync replicas. */

@@ -46,12 +46,14 @@ public final class HighWaterMarks {
 
     private final TreeMap<String, TrackedMember> members = new TreeMap<>();
     private final long heartbeatTimeoutNanos;
+    private final PositionHistory primaryPositions;
 
     /** When a primary was last seen to advance. A mark that is much older says nothing about what its member acknowledged since. */
     private long lastWriteNanos = Long.MIN_VALUE;
 
-    public HighWaterMarks(long heartbeatTimeoutNanos) {
+    public HighWaterMarks(long heartbeatTimeoutNanos, PositionHistory primaryPositions) {
         this.heartbeatTimeoutNanos = heartbeatTimeoutNanos;
+        this.primaryPositions = primaryPositions;
     }
 
     /**
@@ -164,7 +166,7 @@ public final class HighWaterMarks {
      * True if the member was promoted after its mark, or has everything that the primary had after the member fell below its mark. The
      * rest of the mark, such as errant transactions, is not part of the group's history and never comes back.
      */
-    private static boolean isCurrent(
+    private boolean isCurrent(
             TrackedMember tracked, Group group, ReceivedReport received, @Nullable ReceivedReport primary) {
         MemberReport report = received.report();
         if (report.member().equals(group.primary())) {
@@ -179,6 +181,9 @@ public final class HighWaterMarks {
                 && primary.report().writableEpoch() == group.epoch()
                 && primary.missedMark() == null
                 && primary.probedNanos() >= belowSince
+                // The member may have acknowledged a commit that still waits for another ack.
+                && (primary.report().requiredAcks() <= 1
+                        || primaryPositions.caughtUpWithWaitingCommitsNanos(received.received()) >= belowSince)
                 && received.received().covers(primary.received());
     }
 

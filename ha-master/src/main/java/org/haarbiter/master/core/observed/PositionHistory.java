@@ -23,7 +23,8 @@ public final class PositionHistory {
 
     /**
      * MySQL's position omits commits that wait for acks. They form at most two commit groups, one in the commit stage and
-     * one queued for it, so the position contains them after it has advanced twice.
+     * one queued for it, so the position contains them after it has advanced twice. This needs
+     * {@code binlog_order_commits}, and was measured on MySQL 9.7.
      */
     private static final int WAITING_COMMIT_GROUPS = 2;
 
