@@ -16,12 +16,14 @@ import org.awaitility.core.ConditionTimeoutException;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.testkit.DataClient;
 import org.haarbiter.testkit.DatabaseServer;
+import org.haarbiter.testkit.MysqlServer;
 import org.haarbiter.testkit.VirtualNetwork;
 import org.haarbiter.testkit.cluster.ArbiterSystem;
 import org.haarbiter.testkit.cluster.EnumNames;
 import org.haarbiter.testkit.cluster.FailoverRun;
 import org.haarbiter.testkit.cluster.Fault;
 import org.haarbiter.testkit.cluster.HactlRunner;
+import org.haarbiter.testkit.cluster.StartHook;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
 import org.haarbiter.testkit.cluster.WorkDirectories;
@@ -272,13 +274,19 @@ public final class Demo implements Callable<Integer> {
         System.out.println("      export HA_MASTERS=" + cluster.api().addresses());
         System.out.println("      scripts/hactl status");
         System.out.println("      scripts/hactl why " + TestCluster.GROUP);
-        System.out.println("      touch " + repairFile + "    # starts the servers that have exited");
+        System.out.println(
+                "      touch " + repairFile + "    # starts the servers that have exited, and rebuilds diverged ones");
         log("the console: " + consoleUrl(cluster));
         while (true) {
             Thread.sleep(REPAIR_POLL_MILLIS);
             if (Files.deleteIfExists(repairFile)) {
                 log("starting the servers that have exited, and rebuilding those that need it");
                 try {
+                    for (DatabaseServer server : cluster.servers().group().servers()) {
+                        if (server instanceof MysqlServer && !server.isAlive()) {
+                            StartHook.run(server);
+                        }
+                    }
                     cluster.recover(START_TIMEOUT);
                     log("the group has recovered");
                 } catch (IOException | IllegalStateException | ConditionTimeoutException e) {

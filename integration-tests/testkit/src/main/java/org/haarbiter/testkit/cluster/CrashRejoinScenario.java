@@ -16,7 +16,6 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -218,30 +217,14 @@ public final class CrashRejoinScenario implements AutoCloseable {
         if (variant == Variant.AGENT_KILLED_IN_CUT) {
             note = killDuringCut(agent, server);
         } else {
-            awaitHook(startHook(server));
+            StartHook.run(server);
         }
         if (variant == Variant.KILLED_IN_RECOVERY) {
             killDuringStart(server);
-            awaitHook(startHook(server));
+            StartHook.run(server);
         }
         server.restart();
         return note;
-    }
-
-    private static Process startHook(SqlServer server) throws IOException {
-        return new ProcessBuilder(
-                        Checkout.launcher("ha-agent"),
-                        "before-start",
-                        server.dataDir().toString())
-                .inheritIO()
-                .start();
-    }
-
-    private static void awaitHook(Process hook) throws IOException, InterruptedException {
-        if (!hook.waitFor(TIMEOUT.toSeconds(), TimeUnit.SECONDS) || hook.exitValue() != 0) {
-            hook.destroyForcibly();
-            throw new IOException("ha-agent before-start failed");
-        }
     }
 
     /** The steps of a truncation are less than a millisecond apart, so the killing thread must preempt the agent. That needs root. */
@@ -264,7 +247,7 @@ public final class CrashRejoinScenario implements AutoCloseable {
         long size = Files.size(log);
         CompletableFuture.runAsync(CrashRejoinScenario::useRealTimePriority, killer)
                 .join();
-        Process hook = startHook(server);
+        Process hook = StartHook.start(server);
         boolean cutting = CompletableFuture.supplyAsync(
                         () -> {
                             while (hook.isAlive() && !Files.exists(trigger) && !Files.exists(marker)) {
@@ -282,7 +265,7 @@ public final class CrashRejoinScenario implements AutoCloseable {
                         ? "killed after the truncation"
                         : Files.exists(marker) ? "killed after the marker" : "killed while saving";
         agent.start();
-        awaitHook(hook);
+        StartHook.await(hook);
         return note;
     }
 
