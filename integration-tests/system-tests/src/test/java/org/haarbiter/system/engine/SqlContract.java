@@ -821,6 +821,8 @@ abstract class SqlContract extends EngineContract<SqlServer> {
                 .isNull();
         return replica.probe().problems().stream()
                 .filter(problem -> problem.severity() == Severity.INFO)
+                // A background check may report a test's SET GLOBAL at any time.
+                .filter(problem -> problem.code() != ProblemCode.SETTING_NOT_PERSISTED)
                 .toList();
     }
 
