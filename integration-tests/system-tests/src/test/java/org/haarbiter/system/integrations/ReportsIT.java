@@ -131,7 +131,9 @@ class ReportsIT {
                         .contains(
                                 "code=\"REPORT_DELIVERY_FAILED\"",
                                 "ha_report_deliveries_total{channel=\"mail\",result=\"failed\""));
-        assertThat(hactl("status").out()).contains("REPORT_DELIVERY_FAILED", "Connection refused");
+        Polling.await("the status shows the problem", TIMEOUT)
+                .untilAsserted(() ->
+                        assertThat(hactl("status").out()).contains("REPORT_DELIVERY_FAILED", "Connection refused"));
     }
 
     @Test
@@ -153,7 +155,8 @@ class ReportsIT {
                 .contains("daily report from", "0 of 1 groups met the target of 99.99999 %");
         assertThat(mail.path("html").asText()).contains("bgcolor", "<td>switchover</td><td>completed</td>");
         assertThat(mail.at("/report/groups")).isEqualTo(POSTS.get(0).report().path("groups"));
-        assertThat(hactl("status").out()).doesNotContain("REPORT_DELIVERY_FAILED");
+        Polling.await("the status omits the problem", TIMEOUT)
+                .untilAsserted(() -> assertThat(hactl("status").out()).doesNotContain("REPORT_DELIVERY_FAILED"));
     }
 
     @Test

@@ -89,8 +89,10 @@ class ObservationIT {
                                                 .filter(MemberView::healthy)
                                                 .count()
                                         == 3);
-        assertThat(HactlRunner.capture(cluster, "status").out())
-                .containsPattern(name + " +" + engine.label() + " +observed +" + primary.name());
+        Polling.await("the status shows the group", TIMEOUT)
+                .untilAsserted(
+                        () -> assertThat(HactlRunner.capture(cluster, "status").out())
+                                .containsPattern(name + " +" + engine.label() + " +observed +" + primary.name()));
         Polling.await("the health checks pass", TIMEOUT)
                 .until(() -> health(primary, 1, "/primary") == 200 && health(successor, 2, "/replica") == 200);
         assertThat(health(successor, 2, "/primary")).isEqualTo(503);

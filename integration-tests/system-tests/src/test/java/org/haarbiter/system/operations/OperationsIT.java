@@ -611,7 +611,9 @@ class OperationsIT {
                                 // The primary's agent closes its connection to the removed member shortly afterwards.
                                 && group.problems().stream()
                                         .noneMatch(problem -> problem.toString().contains(retired.name())));
-        assertThat(hactl(cluster, "status").out()).doesNotContain(retired.name());
+        // Unlike the group's view, the status is cached for up to a second.
+        Polling.await("the status omits the member", TIMEOUT)
+                .untilAsserted(() -> assertThat(hactl(cluster, "status").out()).doesNotContain(retired.name()));
     }
 
     @Test
