@@ -156,7 +156,9 @@ class ReportsIT {
         assertThat(mail.path("html").asText()).contains("bgcolor", "<td>switchover</td><td>completed</td>");
         assertThat(mail.at("/report/groups")).isEqualTo(POSTS.get(0).report().path("groups"));
         Polling.await("the status omits the problem", TIMEOUT)
-                .untilAsserted(() -> assertThat(hactl("status").out()).doesNotContain("REPORT_DELIVERY_FAILED"));
+                .untilAsserted(() -> assertThat(hactl("status").out())
+                        .contains(TestCluster.GROUP)
+                        .doesNotContain("REPORT_DELIVERY_FAILED"));
     }
 
     @Test

@@ -613,7 +613,7 @@ class OperationsIT {
                                         .noneMatch(problem -> problem.toString().contains(retired.name())));
         // Unlike the group's view, the status is cached for up to a second.
         Polling.await("the status omits the member", TIMEOUT)
-                .untilAsserted(() -> assertThat(hactl(cluster, "status").out()).doesNotContain(retired.name()));
+                .untilAsserted(() -> assertThat(hactlOk(cluster, "status")).doesNotContain(retired.name()));
     }
 
     @Test
