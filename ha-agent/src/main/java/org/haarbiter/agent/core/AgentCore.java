@@ -359,6 +359,11 @@ public final class AgentCore {
             return;
         }
         heartbeats.recordResponse(response, nowNanos);
+        if (reconciler.isSettingRequiredAcks()) {
+            // Lower required acks are reported before the server has them. The leader expects a probe after its
+            // response to contain the commits that the change completes.
+            heartbeats.ignoreLatestResponseForProbes();
+        }
         if (currentGoal == null || currentGoal.role() != newGoal.role() || currentGoal.epoch() != newGoal.epoch()) {
             reconciler.onGoalChanged(newGoal);
         }

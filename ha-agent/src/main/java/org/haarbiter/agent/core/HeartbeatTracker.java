@@ -108,6 +108,11 @@ final class HeartbeatTracker {
         add(responses, new TimedSequence(respondedSequence, nowNanos));
     }
 
+    /** Keeps later probes from counting as started after the latest response. */
+    void ignoreLatestResponseForProbes() {
+        responses.pollLast();
+    }
+
     /** Records the start time of a probe that received a full response. */
     void recordProbe(long probeStartNanos) {
         TimedSequence response = responses.peek();

@@ -144,6 +144,10 @@ final class Reconciler {
         return runningStep == null && !fencing && unconfirmed == null;
     }
 
+    boolean isSettingRequiredAcks() {
+        return runningStep instanceof Step.SetRequiredAcks;
+    }
+
     /** Why the last step failed; null if it did not. */
     @Nullable
     Problem failure() {
