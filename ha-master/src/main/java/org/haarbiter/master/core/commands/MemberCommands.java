@@ -78,7 +78,10 @@ final class MemberCommands {
                         + ", and without " + name + " the group has " + otherReplicas
                         + " replica(s) (stop the server of " + name + " first)");
             }
-            if (snapshot.mayLackPartlyAckedCommit(primary.since().syncReplicasNanos(), primary)) {
+            // The probe that notices a disconnect has read the position earlier.
+            long disconnectedNanos = primary.since().syncReplicasNanos();
+            if (!snapshot.probedAfter(disconnectedNanos, primary)
+                    || snapshot.mayLackPartlyAckedCommit(disconnectedNanos, primary)) {
                 return CommandOutcome.rejected(
                         name + " cannot be removed yet: it may have acknowledged a commit that is still waiting on "
                                 + group.primary()
