@@ -58,6 +58,14 @@ public enum PositionKind {
         return this == STREAM_OFFSETS;
     }
 
+    /**
+     * Whether a replica keeps its unapplied transactions when it is stopped or repointed, as in MySQL. A statement such
+     * as {@code RESET REPLICA} still discards them.
+     */
+    public boolean keepsRelayLog() {
+        return this == MYSQL_GTID;
+    }
+
     /** Why groups of this kind cannot be lossless; null if they can. */
     public @Nullable String losslessUnsupportedReason() {
         return maxRequiredAcks() == 0 && !streamed()

@@ -259,9 +259,7 @@ public record GroupSnapshot(
         if (adopted().positionKind().maxRequiredAcks() <= 1) {
             return false;
         }
-        // Lowering the required acks completes such commits, but only a later probe has them in its position.
-        boolean firstAckCompletes = primary.report().requiredAcks() <= 1
-                && probedAfter(primary.since().requiredAcksNanos(), primary);
+        boolean firstAckCompletes = reportedInCurrentTerm(primary) && primary.firstAckCompletesCommits();
         return !(firstAckCompletes && member.received().covers(adopted().committedPart(primary.received())))
                 && !coversWaitingCommits(nanos, primary, member);
     }

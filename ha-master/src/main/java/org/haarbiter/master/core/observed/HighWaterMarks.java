@@ -6,6 +6,7 @@ import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.common.model.position.PositionKind;
 import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.MembershipStatus;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -105,7 +106,7 @@ public final class HighWaterMarks {
     private void compare(
             TrackedMember tracked, Group group, ReceivedReport received, @Nullable ReceivedReport primary) {
         MemberReport report = received.report();
-        if (!reachesMark(received, tracked.mark) && !isCurrent(tracked, group, received, primary)) {
+        if (!reachesMark(group, received, tracked.mark) && !isCurrent(tracked, group, received, primary)) {
             tracked.verified = false;
             if (tracked.belowSinceNanos == null) {
                 tracked.belowSinceNanos = received.arrivedNanos();
@@ -135,7 +136,7 @@ public final class HighWaterMarks {
                 received.arrivedNanos());
     }
 
-    private static boolean reachesMark(ReceivedReport received, Mark mark) {
+    private static boolean reachesMark(Group group, ReceivedReport received, Mark mark) {
         MemberReport report = received.report();
         PositionKind kind = report.positionKind();
         boolean sameProcess = report.instance().equals(mark.instance());
@@ -147,9 +148,12 @@ public final class HighWaterMarks {
             return mark.applied().lostIn(received.applied()).isEmpty();
         }
         if (!kind.resyncsAutomatically()) {
-            // While a process runs, its agent tracks what it drops from its relay log, which repointing a replica does
-            // legitimately. Anything that a stream consumer has not applied is still in the stream.
-            return received.received().covers(sameProcess || kind.streamed() ? mark.applied() : mark.received());
+            // Where repointing a replica drops its relay log, the agent of a running process tracks the loss. Anything
+            // that a stream consumer has not applied is still in the stream.
+            boolean needsRelayLog =
+                    kind.keepsRelayLog() && group.member(report.member()).status() == MembershipStatus.IN_SYNC;
+            boolean appliedSuffices = (sameProcess && !needsRelayLog) || kind.streamed();
+            return received.received().covers(appliedSuffices ? mark.applied() : mark.received());
         }
         if (received.hasPriorPosition()) {
             return !report.eligibility().prior().rolledBack() && !received.isBehind(mark.received());
@@ -182,7 +186,7 @@ public final class HighWaterMarks {
                 && primary.missedMark() == null
                 && primary.probedNanos() >= belowSince
                 // The member may have acknowledged a commit that still waits for another ack.
-                && (primary.report().requiredAcks() <= 1
+                && (primary.firstAckCompletesCommits()
                         || primaryPositions.caughtUpWithWaitingCommitsNanos(received.received()) >= belowSince)
                 && received.received().covers(primary.received());
     }

@@ -296,6 +296,14 @@ public record ReceivedReport(
         return report.node() == null && addressDiffers(logged);
     }
 
+    /**
+     * True if no commit on this primary waits for a second ack. Lowering the required acks completes such commits, but
+     * only a later probe has them in its position.
+     */
+    boolean firstAckCompletesCommits() {
+        return report.requiredAcks() <= 1 && probedNanos >= since.requiredAcksNanos();
+    }
+
     private static boolean hasTooFewSyncReplicas(MemberReport report) {
         return report.syncReplicas() < report.requiredAcks();
     }

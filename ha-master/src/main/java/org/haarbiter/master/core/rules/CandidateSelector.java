@@ -491,6 +491,8 @@ public final class CandidateSelector {
             } else if (lastReport.lostAppliedTransactions()) {
                 text.append(
                         "; " + member + " has less data than it reported before, as after a restore from a snapshot");
+            } else if (lastReport.missedMark() != null && group.positionKind().keepsRelayLog()) {
+                text.append("; " + member + " has lost transactions from its relay log");
             } else if (member.equals(group.primary())
                     && LosslessProof.needsReplicasProof(group, lastReport)
                     && LosslessProof.proofGap(snapshot, sealed) != null) {

@@ -21,6 +21,7 @@ import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
 import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
@@ -48,6 +49,68 @@ class DurabilityIT {
             verifyChangeToBoundedAndBack(cluster);
         }
         WorkDirectories.delete(workDir);
+    }
+
+    @Test
+    void discardedRelayLogsBlockLosslessFailover() throws Exception {
+        Path workDir = WorkDirectories.create("ha-arbiter-relay-log-");
+        System.out.println("logs are kept in " + workDir + " if this fails");
+        TestClusterSpec spec =
+                new TestClusterSpec(TestClusterSpec.Engine.MYSQL, MEMBERS, workDir, false, 3, "normal", "lossless", "");
+        try (TestCluster cluster = TestCluster.open(spec)) {
+            cluster.recover(TIMEOUT);
+            SqlServer primary = cluster.awaitSteady(TIMEOUT);
+            List<SqlServer> replicas = cluster.servers().sqlGroup().servers().stream()
+                    .filter(server -> server != primary)
+                    .toList();
+            // A replica without any transaction counts as wiped, and the group would wait for an operator.
+            primary.executeAsRoot("SET sql_log_bin=1", "CREATE DATABASE earlier");
+            cluster.api()
+                    .await(
+                            TestCluster.GROUP,
+                            "has applied a write everywhere",
+                            TIMEOUT,
+                            g -> g.members().stream()
+                                    .noneMatch(m -> m.replication().applied().isEmpty()));
+            assertThat(HactlRunner.run(cluster, "pause", TestCluster.GROUP, "--reason", "a test"))
+                    .isZero();
+            reconfigure(replicas, "STOP REPLICA SQL_THREAD", "CHANGE REPLICATION SOURCE TO SOURCE_DELAY=3600");
+            primary.executeAsRoot("SET sql_log_bin=1", "CREATE DATABASE acknowledged");
+            cluster.api()
+                    .await(
+                            TestCluster.GROUP,
+                            "has the write in both relay logs",
+                            TIMEOUT,
+                            g -> g.members().stream()
+                                            .filter(m -> !m.replication()
+                                                    .received()
+                                                    .equals(m.replication().applied()))
+                                            .count()
+                                    == replicas.size());
+            primary.kill9();
+            reconfigure(replicas, "STOP REPLICA", "RESET REPLICA", "CHANGE REPLICATION SOURCE TO SOURCE_DELAY=0");
+            assertThat(HactlRunner.run(cluster, "resume", TestCluster.GROUP, "--reason", "a test"))
+                    .isZero();
+
+            Polling.await("the failover is blocked", TIMEOUT)
+                    .untilAsserted(() -> assertThat(HactlRunner.capture(cluster, "why", TestCluster.GROUP)
+                                    .out())
+                            .containsIgnoringWhitespaces("has lost transactions from its relay log"));
+            primary.restart();
+            cluster.api().awaitRecovered(TestCluster.GROUP, MEMBERS, TIMEOUT);
+            assertThat(cluster.awaitSteady(TIMEOUT).queryAsRoot("SHOW DATABASES LIKE 'acknowledged'"))
+                    .isEqualTo("acknowledged");
+        }
+        WorkDirectories.delete(workDir);
+    }
+
+    /** Retries the statements, because the agent may restart replication between them. */
+    private static void reconfigure(List<SqlServer> replicas, String... statements) {
+        for (SqlServer replica : replicas) {
+            Polling.await(replica.name() + " is reconfigured", TIMEOUT)
+                    .ignoreExceptionsInstanceOf(java.sql.SQLException.class)
+                    .untilAsserted(() -> replica.executeAsRoot(statements));
+        }
     }
 
     /**
