@@ -106,7 +106,9 @@ final class ScriptBaseline implements HaSystem, AutoCloseable {
 
     /** The number of required acks that an arbiter would use. */
     private int requiredAcks() {
-        return Math.max(1, nodes.size() / 2);
+        return Math.min(
+                nodes.size() / 2,
+                node(primary).engine.capabilities().positionKind().maxRequiredAcks());
     }
 
     private Node node(String name) {
