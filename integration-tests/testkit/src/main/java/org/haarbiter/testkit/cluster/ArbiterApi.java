@@ -25,6 +25,7 @@ import org.haarbiter.common.api.MastersView;
 import org.haarbiter.common.api.MemberView;
 import org.haarbiter.common.api.StatusView;
 import org.haarbiter.common.api.SwitchView;
+import org.haarbiter.common.api.WhyView;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.master.admin.AdminServer;
@@ -76,6 +77,11 @@ public final class ArbiterApi {
     /** Returns the leader's view of the group, or null if the group is unknown or the wait for a leader times out. */
     public @Nullable GroupView group(String name) {
         return queryLeader(groupPath(name), GroupView.class);
+    }
+
+    /** Returns what {@code hactl why} shows, or null as {@link #group} does. */
+    public @Nullable WhyView why(String group) {
+        return queryLeader(groupPath(group) + "/why", WhyView.class);
     }
 
     private static String groupPath(String name) {
@@ -257,6 +263,15 @@ public final class ArbiterApi {
 
     /** Sends an admin command to the leader directly, because a hactl process would take CPU time from the servers. */
     public CommandResult command(AdminCommand command) throws IOException {
+        CommandResult result = tryCommand(command);
+        if (!result.accepted()) {
+            throw new IOException("the command was rejected: " + result.message());
+        }
+        return result;
+    }
+
+    /** Like {@link #command}, but returns a rejection instead of throwing. */
+    public CommandResult tryCommand(AdminCommand command) throws IOException {
         CommandResult result = firstResponse(master -> post(master, command));
         if (result == null) {
             throw new IOException("no master accepts the command", lastError);
@@ -275,8 +290,13 @@ public final class ArbiterApi {
             try (OutputStream body = connection.getOutputStream()) {
                 json.writeValue(body, AdminCommandBinder.write(command));
             }
-            // A follower responds with the leader's address instead of 200.
-            return connection.getResponseCode() != 200 ? null : read(connection, CommandResult.class);
+            return switch (connection.getResponseCode()) {
+                case HttpURLConnection.HTTP_OK -> read(connection, CommandResult.class);
+                case HttpURLConnection.HTTP_CONFLICT ->
+                    json.readValue(connection.getErrorStream(), CommandResult.class);
+                // A follower responds with the leader's address.
+                default -> null;
+            };
         } finally {
             connection.disconnect();
         }

@@ -178,7 +178,7 @@ public final class LargeFleet implements AutoCloseable {
     /** Waits for a leader and submits the command. Throws if the command is rejected. */
     public void command(AdminCommand command) throws IOException, InterruptedException {
         await("a leader is elected", () -> leader() != 0);
-        CommandResult result = api.command(command);
+        CommandResult result = api.tryCommand(command);
         if (!result.accepted()) {
             throw new IOException("the masters rejected " + command + ": " + result.message());
         }

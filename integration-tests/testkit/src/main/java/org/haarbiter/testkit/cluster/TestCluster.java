@@ -8,7 +8,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Function;
 import org.haarbiter.common.api.AdminCommand;
-import org.haarbiter.common.api.CommandResult;
 import org.haarbiter.common.api.GroupView;
 import org.haarbiter.common.api.MemberView;
 import org.haarbiter.testkit.ChildProcess;
@@ -260,10 +259,7 @@ public final class TestCluster implements AutoCloseable {
 
     /** Requests a switchover of any group of these masters. Does not wait for it. */
     void switchOver(String group, String to, String reason) throws IOException {
-        CommandResult result = api().command(new AdminCommand.Switchover(group, to, 0, 0, "bench", reason));
-        if (!result.accepted()) {
-            throw new IOException("the switchover was rejected: " + result.message());
-        }
+        api().command(new AdminCommand.Switchover(group, to, 0, 0, "bench", reason));
     }
 
     /** Gracefully stops the agents, which leaves the servers as they are, and then the masters. */
