@@ -127,8 +127,6 @@ public final class TestAgents {
                 state-directory: state
                 metrics: "%s:%d"
                 health: "%s"
-                # The test clients cache no names.
-                client-eviction-millis: 1000
                 timing: {profile: %s}
                 engine: %s
                 server:
@@ -152,6 +150,10 @@ public final class TestAgents {
                         server.socket().toAbsolutePath(),
                         server.dataDir().toAbsolutePath(),
                         server instanceof SqlServer sql ? sqlLines(sql) : "");
+        if (!spec.productDefaults()) {
+            // The test clients cache no names.
+            config = "client-eviction-millis: 1000\n" + config;
+        }
         if (spec.layout() == TestClusterSpec.Layout.VIRTUAL_IP && groupName.equals(TestCluster.GROUP)) {
             config += "virtual-ips: [\"" + String.join("\", \"", TestTopology.VIRTUAL_IPS) + "\"]\n";
         }
@@ -159,7 +161,7 @@ public final class TestAgents {
     }
 
     /** Writes the configuration of an Elasticsearch node's agent, with additional lines for its {@code server} section. */
-    ChildProcess configureNode(
+    public ChildProcess configureNode(
             String groupName,
             String alias,
             int number,

@@ -20,6 +20,8 @@ import java.util.List;
  * one-machine layout
  * @param embeddedDns true if the masters serve the zone and BIND is their secondary; false if they send dynamic updates
  * to BIND
+ * @param memberSites the site of each server, {@code north} or {@code south}; if empty, the first half is in the north
+ * @param productDefaults true to omit the settings that make tests faster, such as no failover cooldown and MySQL's optional applier settings
  */
 public record TestClusterSpec(
         Engine engine,
@@ -32,7 +34,9 @@ public record TestClusterSpec(
         String masterSettings,
         int nodes,
         boolean embeddedDns,
-        List<String> extraHosts) {
+        List<String> extraHosts,
+        List<String> memberSites,
+        boolean productDefaults) {
 
     private static final int DEFAULT_NODES = 3;
 
@@ -118,7 +122,9 @@ public record TestClusterSpec(
                 masterSettings,
                 DEFAULT_NODES,
                 false,
-                List.of());
+                List.of(),
+                List.of(),
+                false);
     }
 
     /** Creates a specification with the separate-hosts or the one-machine layout. */
@@ -160,6 +166,25 @@ public record TestClusterSpec(
                 engine == Engine.ELASTICSEARCH ? "drain-timeout-millis: 60000\n" : "");
     }
 
+    /** Three masters and one server for each of {@code memberSites}, in the layout {@link Layout#SITES}, with the product's defaults. */
+    public static TestClusterSpec withProductDefaults(
+            Engine engine, List<String> memberSites, Path workDir, String masterSettings) {
+        return new TestClusterSpec(
+                engine,
+                memberSites.size(),
+                workDir,
+                Layout.SITES,
+                3,
+                "normal",
+                engine.mayBeLossless() ? "lossless" : "bounded",
+                masterSettings,
+                DEFAULT_NODES,
+                false,
+                List.of(),
+                List.copyOf(memberSites),
+                true);
+    }
+
     /** A copy of this specification with the given number of servers; 2 to 9. */
     public TestClusterSpec withMembers(int count) {
         if (count < 2 || count > 9) {
@@ -176,7 +201,27 @@ public record TestClusterSpec(
                 masterSettings,
                 nodes,
                 embeddedDns,
-                extraHosts);
+                extraHosts,
+                memberSites,
+                productDefaults);
+    }
+
+    /** A copy with one master, for tests of servers and agents. Each further master costs about 10 s of CPU time in a short test. */
+    public TestClusterSpec withOneMaster() {
+        return new TestClusterSpec(
+                engine,
+                members,
+                workDir,
+                layout,
+                1,
+                profile,
+                durability,
+                masterSettings,
+                nodes,
+                embeddedDns,
+                extraHosts,
+                memberSites,
+                productDefaults);
     }
 
     /** A copy of this specification with the given extra hosts. */
@@ -192,7 +237,9 @@ public record TestClusterSpec(
                 masterSettings,
                 nodes,
                 embeddedDns,
-                List.copyOf(names));
+                List.copyOf(names),
+                memberSites,
+                productDefaults);
     }
 
     /** A copy of this specification with the given layout. */
@@ -208,7 +255,9 @@ public record TestClusterSpec(
                 masterSettings,
                 nodes,
                 embeddedDns,
-                extraHosts);
+                extraHosts,
+                memberSites,
+                productDefaults);
     }
 
     /** A copy of this specification with the given timing profile. */
@@ -224,7 +273,9 @@ public record TestClusterSpec(
                 masterSettings,
                 nodes,
                 embeddedDns,
-                extraHosts);
+                extraHosts,
+                memberSites,
+                productDefaults);
     }
 
     /** A copy of this specification with the given number of nodes in the first Elasticsearch cluster; 1 to 3. */
@@ -243,7 +294,9 @@ public record TestClusterSpec(
                 masterSettings,
                 count,
                 embeddedDns,
-                extraHosts);
+                extraHosts,
+                memberSites,
+                productDefaults);
     }
 
     /** A copy of this specification that uses the masters' embedded DNS servers. */
@@ -259,6 +312,8 @@ public record TestClusterSpec(
                 masterSettings,
                 nodes,
                 true,
-                extraHosts);
+                extraHosts,
+                memberSites,
+                productDefaults);
     }
 }

@@ -61,20 +61,20 @@ public final class TestMasters {
                     timing: {profile: %s}
                     dns:
                       zone: %s
-                      verify-interval-millis: 5000
                     %s""".formatted(
                             i,
                             masterLines,
                             (spec.masterSettings().contains("adoption:") ? "" : "adoption: automatic\n")
                                     + spec.masterSettings(),
                             // Most tests inject repeated faults, and a cooldown would delay each failover.
-                            spec.masterSettings().contains("failover-cooldown")
+                            spec.productDefaults() || spec.masterSettings().contains("failover-cooldown")
                                     ? ""
                                     : "failover-cooldown: {initial-millis: 0}\n",
                             durabilityLines(),
                             spec.profile(),
                             TestCluster.ZONE,
-                            dns.providerConfig(i).indent(2));
+                            (dns.providerConfig(i) + (spec.productDefaults() ? "" : "verify-interval-millis: 5000\n"))
+                                    .indent(2));
             processes.configure("m" + i, topology.masterHost(i), config);
         }
     }
@@ -182,7 +182,7 @@ public final class TestMasters {
                 .until(
                         () -> awaitLeader(timeout).equals(name)
                                 ? Optional.<CommandResult>empty()
-                                : Optional.of(api.command(transfer)),
+                                : Optional.of(api.tryCommand(transfer)),
                         Optional::isEmpty);
     }
 

@@ -50,11 +50,20 @@ public final class TestServers {
 
     /** Starts the main group, ready for adoption. */
     void start(Function<ServerSpec, SqlServer> mysqlFactory) throws IOException {
-        start(
-                mysqlFactory,
-                spec.layout() != TestClusterSpec.Layout.VIRTUAL_IP
-                        ? List.of()
-                        : List.of(spec.engine().isSql() ? "bind_address=*" : "bind * ::*"));
+        List<String> settings = new ArrayList<>();
+        if (spec.layout() == TestClusterSpec.Layout.VIRTUAL_IP) {
+            settings.add(spec.engine().isSql() ? "bind_address=*" : "bind * ::*");
+        }
+        if (spec.productDefaults()) {
+            settings.addAll(
+                    switch (spec.engine()) {
+                        case MYSQL -> List.of("replica_parallel_workers=4", "binlog_group_commit_sync_delay=0");
+                        // Without persistence, nothing would be left to check after a power-off of all members.
+                        case REDIS -> List.of("appendonly yes");
+                        case MARIADB, ELASTICSEARCH -> List.<String>of();
+                    });
+        }
+        start(mysqlFactory, settings);
         if (spec.engine() == TestClusterSpec.Engine.REDIS) {
             // A fenced Redis server has no source, so only a running topology can be adopted.
             group().enableWritesManually();
@@ -121,7 +130,7 @@ public final class TestServers {
      *
      * @param number 1 to 99; determines the clusters' addresses
      */
-    List<ElasticsearchCluster> startClusters(String name, int number, int count) throws IOException {
+    public List<ElasticsearchCluster> startClusters(String name, int number, int count) throws IOException {
         List<ServerSpec> servers = new ArrayList<>();
         for (int i = 1; i <= count; i++) {
             servers.add(extraServerSpec(name + "-" + i, name + "-" + i + "-1", number, i));

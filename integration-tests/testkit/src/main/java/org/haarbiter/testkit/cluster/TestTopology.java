@@ -14,7 +14,7 @@ public final class TestTopology {
     public static final List<String> VIRTUAL_IPS = List.of("127.77.0.250", "fd77::250");
 
     /** The sites in which clients can run. */
-    static final List<String> CLIENT_SITES = List.of("north", "south");
+    public static final List<String> CLIENT_SITES = List.of("north", "south");
 
     private static final List<String> MASTER_SITES = List.of("north", "south", "west");
 
@@ -53,7 +53,8 @@ public final class TestTopology {
         return "client-" + site;
     }
 
-    String memberName(int number) {
+    /** The name of a member, given its number from 1. */
+    public String memberName(int number) {
         return spec.engine().label() + "-" + number;
     }
 
@@ -97,7 +98,11 @@ public final class TestTopology {
         return MASTER_SITES.get((number - 1) % MASTER_SITES.size());
     }
 
-    String siteOfMember(int number) {
+    /** The site of a member, given its number from 1. */
+    public String siteOfMember(int number) {
+        if (!spec.memberSites().isEmpty()) {
+            return spec.memberSites().get(number - 1);
+        }
         return number <= (spec.members() + 1) / 2 ? "north" : "south";
     }
 
@@ -119,7 +124,7 @@ public final class TestTopology {
     }
 
     /** The host of a server or master, {@code dns} or {@code client-SITE}. */
-    VirtualNetwork.Node node(String name) {
+    public VirtualNetwork.Node node(String name) {
         return network().host(name);
     }
 
