@@ -37,12 +37,14 @@ public final class ChildProcess implements AutoCloseable {
 
     private static final Set<ChildProcess> RUNNING = ConcurrentHashMap.newKeySet();
 
+    /** Once the JVM is exiting, a supervisor must not restart what the shutdown hook has killed. */
+    private static volatile boolean exiting;
+
     static {
         // Load the native library now. That takes 100 ms or more, which must not fall between a fault's timestamp and
         // the fault.
         LibC.INSTANCE.kill(Math.toIntExact(ProcessHandle.current().pid()), 0);
-        Runtime.getRuntime()
-                .addShutdownHook(new Thread(() -> RUNNING.forEach(ChildProcess::kill9), "child-process-cleanup"));
+        Runtime.getRuntime().addShutdownHook(new Thread(ChildProcess::killAll, "child-process-cleanup"));
     }
 
     /**
@@ -115,6 +117,11 @@ public final class ChildProcess implements AutoCloseable {
         this.command = List.copyOf(fullCommand);
     }
 
+    private static void killAll() {
+        exiting = true;
+        RUNNING.forEach(ChildProcess::kill9);
+    }
+
     private static final class Supervisor {
         static {
             Thread thread = new Thread(Supervisor::run, "child-process-supervisor");
@@ -149,7 +156,7 @@ public final class ChildProcess implements AutoCloseable {
 
     /** Starts the process unless it is already running. */
     public synchronized void start() throws IOException {
-        if (isAlive()) {
+        if (isAlive() || exiting) {
             return;
         }
         closed = false;

@@ -11,7 +11,7 @@ import org.haarbiter.common.model.HostPort;
 import org.jspecify.annotations.Nullable;
 
 /** The base class of database servers that run as a child process in their own directory. */
-abstract class ChildServer implements DatabaseServer {
+public abstract class ChildServer implements DatabaseServer {
 
     private static final int MAX_SOCKET_PATH = 107;
 
@@ -76,6 +76,11 @@ abstract class ChildServer implements DatabaseServer {
      * @throws IOException if the server will never become ready
      */
     abstract @Nullable Exception checkReady() throws IOException;
+
+    /** The server's process. An upgrade replaces it. */
+    public ChildProcess process() {
+        return process;
+    }
 
     ServerSpec spec() {
         return spec;
@@ -187,7 +192,7 @@ abstract class ChildServer implements DatabaseServer {
     @Override
     public void awaitReady(Duration timeout) throws IOException {
         AtomicReference<@Nullable Exception> reason = new AtomicReference<>();
-        boolean finished = Polling.becomesTrue(timeout, Duration.ofMillis(10), () -> {
+        boolean finished = Polling.becomesTrue(timeout, Duration.ofMillis(50), () -> {
             reason.set(checkReady());
             return reason.get() == null || !process.isAlive();
         });

@@ -14,12 +14,12 @@ public interface DataClient {
 
     /** A client that writes by JDBC into {@code app.writes}. */
     static DataClient jdbc() {
-        return new JdbcDataClient();
+        return new JdbcDataClient(ClientBehavior.PROBE);
     }
 
     /** A client that writes to a sorted set in Redis. A write counts as acknowledged as soon as the primary replies. */
     static DataClient redis() {
-        return new RedisDataClient(0, 0);
+        return new RedisDataClient(0, 0, ClientBehavior.PROBE);
     }
 
     /**
@@ -34,7 +34,7 @@ public interface DataClient {
             throw new IllegalArgumentException("WAIT " + replicas + " " + waitMillis
                     + " (both must be at least 1: 0 replicas disables the wait, 0 ms waits forever)");
         }
-        return new RedisDataClient(replicas, waitMillis);
+        return new RedisDataClient(replicas, waitMillis, ClientBehavior.PROBE);
     }
 
     /** A client that writes documents to one of the given Elasticsearch clusters. It appends each document to the stream first. */
@@ -48,6 +48,11 @@ public interface DataClient {
      */
     default int retryMillis() {
         return 5;
+    }
+
+    /** A copy of this client with another behavior. Not for Elasticsearch. */
+    default DataClient with(ClientBehavior behavior) {
+        throw new UnsupportedOperationException("this engine has only the probe");
     }
 
     /** The address that identifies a server's member. For a node of a cluster this is the cluster's address. */

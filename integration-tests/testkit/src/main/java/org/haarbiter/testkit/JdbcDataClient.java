@@ -12,18 +12,32 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.testkit.HistoryChecker.Writer;
+import org.jspecify.annotations.Nullable;
 
 /** A client that writes rows to {@code app.writes}. */
-final class JdbcDataClient implements DataClient {
+record JdbcDataClient(ClientBehavior behavior) implements DataClient {
 
     private static final int PING_TIMEOUT_SECONDS = 1;
+
+    @Override
+    public DataClient with(ClientBehavior newBehavior) {
+        return new JdbcDataClient(newBehavior);
+    }
+
+    @Override
+    public int retryMillis() {
+        return Math.max(DataClient.super.retryMillis(), behavior.minRetryMillis());
+    }
 
     @Override
     public Session connect(HostPort server, int connectTimeoutMillis, int socketTimeoutMillis) throws Failure {
         try {
             Connection connection =
-                    Jdbc.connect(Jdbc.url(server, TestAccount.APPLICATION, connectTimeoutMillis, socketTimeoutMillis));
-            return new JdbcSession(connection, connection.createStatement());
+                    Jdbc.connect(Jdbc.url(server, TestAccount.APPLICATION, connectTimeoutMillis, socketTimeoutMillis)
+                            + (behavior.counter() == null ? "" : SharedCounter.URL_OPTIONS));
+            Statement statement = connection.createStatement();
+            statement.setQueryTimeout(behavior.queryTimeoutSeconds());
+            return new JdbcSession(connection, statement, behavior.counter());
         } catch (SQLException e) {
             throw failure(e);
         }
@@ -71,10 +85,28 @@ final class JdbcDataClient implements DataClient {
         return new Failure(kind, e.getErrorCode() == 0 ? line : "error " + e.getErrorCode() + ": " + line, e);
     }
 
-    private record JdbcSession(Connection connection, Statement statement) implements Session {
+    private record JdbcSession(
+            Connection connection,
+            Statement statement,
+            @Nullable SharedCounter counter) implements Session {
         @Override
         public void write(long id) throws Failure {
-            update("INSERT INTO app.writes (id) VALUES (" + id + ")");
+            String insert = "INSERT INTO app.writes (id) VALUES (" + id + ")";
+            if (counter == null) {
+                update(insert);
+                return;
+            }
+            try {
+                statement.execute("BEGIN");
+                statement.execute(insert);
+                long value = counter.increment(statement, id);
+                statement.execute("COMMIT");
+                counter.recordAcknowledged(id, value);
+            } catch (SQLException e) {
+                // The transaction may be open, and the next BEGIN would commit it. Dropping the connection rolls it
+                // back.
+                throw new Failure(Kind.BROKEN, String.valueOf(failure(e).getMessage()), e);
+            }
         }
 
         @Override

@@ -5,6 +5,7 @@ import java.util.concurrent.Callable;
 import org.awaitility.Awaitility;
 import org.awaitility.core.ConditionFactory;
 import org.awaitility.core.ConditionTimeoutException;
+import org.awaitility.pollinterval.PollInterval;
 
 /**
  * Awaitility, configured for the testkit and the system tests. Conditions run on the calling thread, because most fixtures are not
@@ -15,6 +16,14 @@ public final class Polling {
     private static final Duration INTERVAL = Duration.ofMillis(10);
 
     private Polling() {}
+
+    /**
+     * An interval that grows by 1 ms with each poll, up to 50 ms, for conditions that query a server. A short wait stays short, and a long
+     * one leaves the CPU to the servers.
+     */
+    public static PollInterval backOff() {
+        return (polls, previous) -> Duration.ofMillis(Math.min(polls, 50));
+    }
 
     /**
      * Starts a wait that polls every 10 ms and fails with a {@link ConditionTimeoutException}.

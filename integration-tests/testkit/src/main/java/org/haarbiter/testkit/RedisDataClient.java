@@ -14,6 +14,7 @@ import redis.clients.jedis.ClientSetInfoConfig;
 import redis.clients.jedis.DefaultJedisClientConfig;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.Protocol;
+import redis.clients.jedis.Response;
 import redis.clients.jedis.exceptions.JedisConnectionException;
 import redis.clients.jedis.exceptions.JedisDataException;
 import redis.clients.jedis.exceptions.JedisException;
@@ -25,7 +26,7 @@ import redis.clients.jedis.params.ZRangeParams;
  * @param replicas the number of replica acknowledgements that a write waits for with WAIT; 0 for none
  * @param waitMillis the WAIT timeout
  */
-record RedisDataClient(int replicas, int waitMillis) implements DataClient {
+record RedisDataClient(int replicas, int waitMillis, ClientBehavior behavior) implements DataClient {
 
     private static final String KEY = "app:writes";
 
@@ -35,7 +36,12 @@ record RedisDataClient(int replicas, int waitMillis) implements DataClient {
      */
     @Override
     public int retryMillis() {
-        return 2;
+        return Math.max(2, behavior.minRetryMillis());
+    }
+
+    @Override
+    public DataClient with(ClientBehavior newBehavior) {
+        return new RedisDataClient(replicas, waitMillis, newBehavior);
     }
 
     @Override
@@ -119,7 +125,12 @@ record RedisDataClient(int replicas, int waitMillis) implements DataClient {
         @Override
         public void write(long id) throws Failure {
             try {
-                jedis.zadd(KEY, (double) id, Long.toString(id));
+                SharedCounter counter = behavior.counter();
+                if (counter == null) {
+                    jedis.zadd(KEY, (double) id, Long.toString(id));
+                } else {
+                    writeAndIncrement(id, counter);
+                }
             } catch (JedisDataException e) {
                 // READONLY, NOREPLICAS, LOADING, MASTERDOWN and similar errors: nothing was written.
                 throw new Failure(Kind.REJECTED, firstLine(e), e);
@@ -128,6 +139,15 @@ record RedisDataClient(int replicas, int waitMillis) implements DataClient {
             }
             if (replicas > 0) {
                 awaitReplicas();
+            }
+        }
+
+        private void writeAndIncrement(long id, SharedCounter counter) {
+            try (AbstractTransaction transaction = jedis.multi()) {
+                transaction.zadd(KEY, (double) id, Long.toString(id));
+                Response<Long> value = counter.increment(transaction, id);
+                transaction.exec();
+                counter.recordAcknowledged(id, value.get());
             }
         }
 

@@ -3,6 +3,7 @@ package org.haarbiter.testkit;
 import com.sun.jna.LastErrorException;
 import com.sun.jna.Library;
 import com.sun.jna.Native;
+import java.io.Closeable;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -15,6 +16,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Collectors;
 
 /**
  * A virtual network whose hosts are network namespaces, connected by a bridge in a separate namespace. Hosts get the
@@ -103,6 +105,20 @@ public final class VirtualNetwork implements AutoCloseable {
             }
         }
 
+        /** Sends a signal, such as {@code STOP}, to every process on this host. */
+        public void signalAll(String signal) throws IOException {
+            // A process may exit between the listing and the signal.
+            Shell.run(
+                    List.of(
+                            "sh",
+                            "-ec",
+                            "pids=$(\"$0\" netns pids $1); for pid in $pids; do kill -s $2 $pid || [ ! -e /proc/$pid ]; done",
+                            ServerBinaries.onPath("ip").toString(),
+                            namespace,
+                            signal),
+                    "");
+        }
+
         private String lossChain() {
             return "loss-" + port;
         }
@@ -130,6 +146,7 @@ public final class VirtualNetwork implements AutoCloseable {
     private final String ip = ServerBinaries.onPath("ip").toString();
     private final String nft = ServerBinaries.onPath("nft").toString();
     private final String switchNamespace;
+    private final AtomicInteger faultTables = new AtomicInteger();
     private final Map<String, Node> nodes = new LinkedHashMap<>();
     private final Map<Node, DelayedLink> delayed = new LinkedHashMap<>();
     private final Thread cleaner = new Thread(this::removeQuietly, "virtual-network-cleanup");
@@ -320,6 +337,32 @@ public final class VirtualNetwork implements AutoCloseable {
             }
         }
         return rules.toString();
+    }
+
+    /**
+     * Drops a percentage (1 to 100) of the packets from the senders to the receivers until the result is closed. Unlike the other faults,
+     * it can overlap with any other and end on its own; {@link #heal} and {@link #healAll} do not end it.
+     *
+     * @param bothWays true to drop the packets in the opposite direction too
+     */
+    public Closeable dropUntilClosed(List<Node> senders, List<Node> receivers, boolean bothWays, int percent)
+            throws IOException {
+        String table = "table bridge fault" + faultTables.incrementAndGet();
+        String verdict = percent < 100 ? "numgen random mod 100 < " + percent + " drop" : "drop";
+        StringBuilder rules = new StringBuilder(table + " {\nchain forward {\ntype filter hook forward priority 0;\n");
+        if (!senders.isEmpty() && !receivers.isEmpty()) {
+            appendLine(rules, "iifname", portSet(senders), "oifname", portSet(receivers), verdict);
+            if (bothWays) {
+                appendLine(rules, "iifname", portSet(receivers), "oifname", portSet(senders), verdict);
+            }
+        }
+        applyRules(rules + "}\n}\n");
+        return () -> applyRules("delete " + table + "\n");
+    }
+
+    private String portSet(List<Node> hosts) {
+        hosts.forEach(this::requireNotDelayed);
+        return hosts.stream().map(host -> host.port).collect(Collectors.joining(", ", "{ ", " }"));
     }
 
     /** Randomly drops the given percentage (1 to 100) of the packets to and from the host. */

@@ -6,7 +6,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
@@ -14,19 +13,14 @@ import java.util.Random;
 import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeSet;
-import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.LockSupport;
-import java.util.stream.Collectors;
 import org.awaitility.core.ConditionTimeoutException;
 import org.haarbiter.common.api.GroupView;
 import org.haarbiter.common.api.MemberView;
 import org.haarbiter.common.api.SwitchView;
-import org.haarbiter.common.model.HostPort;
-import org.haarbiter.common.settings.Timing;
 import org.haarbiter.testkit.DataClient;
 import org.haarbiter.testkit.DatabaseServer;
 import org.haarbiter.testkit.HistoryChecker;
-import org.haarbiter.testkit.Polling;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -39,6 +33,7 @@ public final class FaultScenarioRunner {
     /** The replication lag tolerated on an overloaded host. */
     private static final long LAG_MILLIS = 500;
 
+    private static final int POST_FAULT_WRITES = 50;
     private static final long POLL_NANOS = 100_000_000;
 
     /**
@@ -200,7 +195,7 @@ public final class FaultScenarioRunner {
             boolean clientsRunning = recover(healedNanos);
             recoveryMillis = (System.nanoTime() - healedNanos) / 1e6;
             if (clientsRunning) {
-                clients.awaitMoreWrites(TIMEOUT);
+                clients.awaitMoreWrites(POST_FAULT_WRITES, TIMEOUT);
                 // A thawed agent fences its server only after the group looks recovered, and kills it if that is too
                 // slow.
                 recover(healedNanos);
@@ -259,26 +254,16 @@ public final class FaultScenarioRunner {
 
     private Result checkResults() {
         checkProcessesAlive();
-        List<SwitchView> switches = switches();
-        List<HostPort> primaries = new ArrayList<>();
+        RunVerifier verifier = new RunVerifier(cluster, clients, before);
+        List<SwitchView> switches = verifier.switches();
         GroupView initial = before;
         if (initial != null) {
-            primaries.add(cluster.database(initial.primary()).address());
-            switches.forEach(s -> primaries.add(cluster.database(s.to()).address()));
             expectSwitches(switches.size(), initial.epoch());
         }
-        HistoryChecker.CheckResult checkResult = HistoryChecker.check(
-                primaries,
-                clients.acks(),
-                clients.writers(),
-                clients.reads(),
-                storedIds(),
-                cluster.spec().engine().isSql());
+        HistoryChecker.CheckResult checkResult = verifier.checkHistory(switches, storedIds(verifier));
         checkLostWrites(checkResult);
-        checkResult.splitBrainWrites().stream()
-                .limit(10)
-                .forEach(s -> violations.add("two writers: " + s.write() + " after " + s.newPrimaryAck()));
-        checkStaleReads(checkResult);
+        violations.addAll(RunVerifier.twoWriters(checkResult));
+        violations.addAll(verifier.staleReads(checkResult));
         return new Result(
                 cluster.spec().engine(),
                 scenario,
@@ -294,7 +279,7 @@ public final class FaultScenarioRunner {
                 new Result.Reads(
                         checkResult.staleReads().size(), clients.reads().size(), checkResult.maxStalenessMillis()),
                 roles,
-                describe(switches),
+                RunVerifier.describe(switches),
                 notes);
     }
 
@@ -313,15 +298,6 @@ public final class FaultScenarioRunner {
                 violations.add("the agent of " + server.name() + " exited unexpectedly");
             }
         }
-    }
-
-    private List<SwitchView> switches() {
-        GroupView initial = before;
-        return cluster.api().switches(TestCluster.GROUP).stream()
-                .filter(s -> initial != null && s.epoch() > initial.epoch())
-                .filter(s -> !s.to().isEmpty() && !s.outcome().equals("aborted"))
-                .sorted(Comparator.comparingLong(SwitchView::epoch))
-                .toList();
     }
 
     private void expectSwitches(int switches, long epoch) {
@@ -361,7 +337,7 @@ public final class FaultScenarioRunner {
             violations.add(forbiddenLosses.size() + " acknowledged writes are missing on the final primary, IDs "
                     + forbiddenLosses.first() + " to " + forbiddenLosses.last());
         }
-        long maxLossMillis = timing().leaseMillis() + LAG_MILLIS;
+        long maxLossMillis = RunVerifier.leaseMillis(cluster) + LAG_MILLIS;
         if (!lossless && checkResult.lostMillis() > maxLossMillis) {
             violations.add(String.format(
                     Locale.ROOT,
@@ -372,42 +348,17 @@ public final class FaultScenarioRunner {
         }
     }
 
-    private Timing timing() {
-        return Timing.Profile.valueOf(cluster.spec().profile().toUpperCase(Locale.ROOT))
-                .timing();
-    }
-
-    /**
-     * Checks for stale reads. A partitioned former primary serves reads until its lease expires; reads that are much
-     * staler mean that it was not fenced.
-     */
-    private void checkStaleReads(HistoryChecker.CheckResult checkResult) {
-        long maxStaleMillis = 2L * timing().leaseMillis();
-        checkResult.staleReads().stream()
-                .filter(r -> r.staleMillis() > maxStaleMillis)
-                .limit(10)
-                .forEach(r -> violations.add(String.format(
-                        Locale.ROOT,
-                        "stale read from %s: got write %d, expected %d; stale by %.0f ms (must be at most %d ms)",
-                        r.read().server(),
-                        r.found(),
-                        r.expected(),
-                        r.staleMillis(),
-                        maxStaleMillis)));
-    }
-
     /**
      * Returns the write IDs of this run that are stored on the final primary. Records a violation for each member whose
      * data differs.
      */
-    private Set<Long> storedIds() {
+    private Set<Long> storedIds(RunVerifier verifier) {
         Set<Long> ids = new HashSet<>();
         try {
             DatabaseServer finalPrimary = cluster.awaitPrimary(TIMEOUT);
             ids.addAll(client().storedIds(finalPrimary, clients.writers().get(0).first()));
-            for (DatabaseServer server : cluster.servers().group().servers()) {
-                awaitSameData(finalPrimary, server);
-            }
+            violations.addAll(
+                    verifier.differences(finalPrimary, cluster.servers().group().servers(), client()::summary));
         } catch (IOException | IllegalStateException | ConditionTimeoutException e) {
             violations.add("can't read the members' final data: " + e.getMessage());
         }
@@ -416,29 +367,6 @@ public final class FaultScenarioRunner {
 
     private DataClient client() {
         return cluster.servers().dataClient();
-    }
-
-    private void awaitSameData(DatabaseServer primary, DatabaseServer server) throws IOException {
-        AtomicReference<String> difference = new AtomicReference<>("");
-        boolean same = Polling.becomesTrue(TIMEOUT, Duration.ofNanos(POLL_NANOS), () -> {
-            String expected = client().summary(primary);
-            String actual = client().summary(server);
-            difference.set(
-                    server.name() + " has " + actual + ", but the primary " + primary.name() + " has " + expected);
-            return actual.equals(expected);
-        });
-        if (!same) {
-            violations.add(String.valueOf(difference.get()));
-        }
-    }
-
-    private static String describe(List<SwitchView> switches) {
-        return switches.isEmpty()
-                ? "no switch"
-                : switches.stream()
-                        .map(s -> s.kind() + " " + s.from() + " -> " + s.to() + " ("
-                                + s.origin().trigger() + ", " + s.durationMillis() + " ms)")
-                        .collect(Collectors.joining(", "));
     }
 
     /** Saves the logs, the configuration files and a report of a run to a directory. */

@@ -5,10 +5,12 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.TreeMap;
+import org.haarbiter.testkit.ClientBehavior;
 import org.haarbiter.testkit.DataClient;
 import org.haarbiter.testkit.HistoryChecker;
 import org.haarbiter.testkit.HistoryChecker.Writer;
 import org.haarbiter.testkit.ReadWorkload;
+import org.haarbiter.testkit.SharedCounter;
 import org.haarbiter.testkit.WriteHistory;
 import org.haarbiter.testkit.WriteHistory.Acknowledgement;
 import org.haarbiter.testkit.WriteWorkload;
@@ -28,10 +30,11 @@ public final class SiteClients implements AutoCloseable {
     private static final int WAIT_REPLICAS = 1;
     private static final int WAIT_MILLIS = 500;
     private static final String WAIT_SUFFIX = ", waiting for a replica";
-    private static final int POST_FAULT_WRITES = 50;
 
-    /** A writing client. Its name is its site, with a suffix if it waits for a replica. */
-    private record WriteClient(String name, Writer writer, WriteWorkload workload) {}
+    private static final int APPLICATION_CONNECTIONS = 3;
+    private static final int APPLICATION_WRITES_PER_SECOND = 15;
+
+    private record WriteClient(String name, Writer writer, WriteWorkload.Target target, WriteWorkload workload) {}
 
     private final List<WriteClient> writeClients = new ArrayList<>();
     private final TreeMap<String, ReadWorkload> readClients = new TreeMap<>();
@@ -50,33 +53,92 @@ public final class SiteClients implements AutoCloseable {
         long nextId = firstId;
         for (String site : TestTopology.CLIENT_SITES) {
             for (int i = 0; i < dataClients.size(); i++) {
-                clients.writeClients.add(new WriteClient(
+                clients.addWriter(
                         i == 0 ? site : site + WAIT_SUFFIX,
-                        new Writer(nextId, nextId + idsPerWriter),
-                        WriteWorkload.start(
-                                cluster.servers().anyMemberTarget(),
-                                WriteWorkload.Config.of(
-                                                CONNECTIONS / dataClients.size(),
-                                                WRITES_PER_SECOND / dataClients.size())
-                                        .withWarmServers(
-                                                i == 0 ? cluster.servers().addresses() : List.of())
-                                        .withFirstId(nextId)
-                                        .withHost(cluster.topology().clientHost(site))
-                                        .withClient(dataClients.get(i)))));
+                        idsPerWriter,
+                        cluster.servers().anyMemberTarget(),
+                        WriteWorkload.Config.of(
+                                        CONNECTIONS / dataClients.size(), WRITES_PER_SECOND / dataClients.size())
+                                .withWarmServers(i == 0 ? cluster.servers().addresses() : List.of())
+                                .withFirstId(nextId)
+                                .withHost(cluster.topology().clientHost(site))
+                                .withClient(dataClients.get(i)));
                 nextId += idsPerWriter;
             }
         }
+        clients.startReaders(cluster, READS_PER_SECOND);
+        return clients;
+    }
+
+    /**
+     * Starts clients that behave like applications, and wait 10 s for a response. In each site, one inserts on any writable member (on Redis
+     * with {@code WAIT}), one increments the counter in transactions through the DNS name, and one reads.
+     *
+     * @param queryTimeoutSeconds as in {@link ClientBehavior}
+     */
+    public static SiteClients startApplications(
+            TestCluster cluster, long firstId, SharedCounter counter, int queryTimeoutSeconds) {
+        SiteClients clients = new SiteClients();
+        boolean redis = cluster.spec().engine() == TestClusterSpec.Engine.REDIS;
+        DataClient plain = cluster.servers().dataClient();
+        DataClient inserts = (redis ? DataClient.redisWithWait(WAIT_REPLICAS, WAIT_MILLIS) : plain)
+                .with(ClientBehavior.application(queryTimeoutSeconds, null));
+        DataClient transactions = plain.with(ClientBehavior.application(queryTimeoutSeconds, counter));
+        long idsPerWriter = IDS_PER_RUN / TestTopology.CLIENT_SITES.size() / 2;
+        long nextId = firstId;
         for (String site : TestTopology.CLIENT_SITES) {
-            clients.readClients.put(
+            WriteWorkload.Config config = new WriteWorkload.Config(
+                    APPLICATION_CONNECTIONS,
+                    APPLICATION_WRITES_PER_SECOND,
+                    1_000,
+                    10_000,
+                    nextId,
+                    List.of(),
+                    cluster.topology().clientHost(site),
+                    inserts);
+            clients.addWriter(
+                    redis ? site + WAIT_SUFFIX : site,
+                    idsPerWriter,
+                    cluster.servers().anyMemberTarget(),
+                    config);
+            clients.addWriter(
+                    site + ", counter",
+                    idsPerWriter,
+                    cluster.dns().writeTarget(),
+                    config.withFirstId(nextId + idsPerWriter).withClient(transactions));
+            nextId += 2 * idsPerWriter;
+        }
+        clients.startReaders(cluster, APPLICATION_WRITES_PER_SECOND);
+        return clients;
+    }
+
+    private void addWriter(String name, long ids, WriteWorkload.Target target, WriteWorkload.Config config) {
+        writeClients.add(new WriteClient(
+                name,
+                new Writer(config.firstId(), config.firstId() + ids),
+                target,
+                WriteWorkload.start(target, config)));
+    }
+
+    private void startReaders(TestCluster cluster, int readsPerSecond) {
+        for (String site : TestTopology.CLIENT_SITES) {
+            readClients.put(
                     site,
                     ReadWorkload.start(
                             cluster.dns().writeTarget(),
-                            dataClients.get(0),
-                            clients.writers(),
-                            READS_PER_SECOND,
+                            cluster.servers().dataClient(),
+                            writers(),
+                            readsPerSecond,
                             cluster.topology().clientHost(site)));
         }
-        return clients;
+    }
+
+    /** True if a client of the DNS name has had a write acknowledged that it sent after the given {@link System#nanoTime()}. */
+    public boolean wroteThroughDnsSince(long nanos) {
+        return writeClients.stream()
+                .filter(client -> client.target() instanceof WriteWorkload.DnsName)
+                .flatMap(client -> client.workload().history().acks().stream())
+                .anyMatch(ack -> ack.sentNanos() - nanos > 0);
     }
 
     List<Writer> writers() {
@@ -84,7 +146,7 @@ public final class SiteClients implements AutoCloseable {
     }
 
     /** Whether the write with this ID came from a client that waits for a replica's acknowledgement. */
-    boolean waitedForReplica(long id) {
+    public boolean waitedForReplica(long id) {
         return writeClients.stream()
                 .anyMatch(w -> w.name().endsWith(WAIT_SUFFIX) && w.writer().owns(id));
     }
@@ -95,10 +157,10 @@ public final class SiteClients implements AutoCloseable {
         workloads().forEach(workload -> workload.awaitAcknowledged(writes, timeout));
     }
 
-    /** Waits until each writer has had some more writes acknowledged. */
-    void awaitMoreWrites(Duration timeout) {
+    /** Waits until each writer has had this many more writes acknowledged. */
+    public void awaitMoreWrites(int writes, Duration timeout) {
         for (WriteWorkload workload : workloads()) {
-            workload.awaitAcknowledged(workload.history().ids().size() + POST_FAULT_WRITES, timeout);
+            workload.awaitAcknowledged(workload.history().ids().size() + writes, timeout);
         }
     }
 
@@ -108,8 +170,15 @@ public final class SiteClients implements AutoCloseable {
                 .allMatch(workload -> workload.history().acks().stream().anyMatch(a -> a.sentNanos() - nanos > 0));
     }
 
+    /** True if each writer and each reader has succeeded with a request that it sent after the given time. */
+    public boolean allServedSince(long nanos) {
+        return allWroteSince(nanos)
+                && readClients.values().stream()
+                        .allMatch(reader -> reader.reads().stream().anyMatch(read -> read.sentNanos() - nanos > 0));
+    }
+
     /** The acknowledgements that all writers saw. */
-    List<Acknowledgement> acks() {
+    public List<Acknowledgement> acks() {
         return workloads().stream()
                 .flatMap(workload -> workload.history().acks().stream())
                 .toList();
@@ -148,7 +217,7 @@ public final class SiteClients implements AutoCloseable {
     }
 
     /** The errors that the clients encountered, for diagnostics. */
-    List<String> failures() {
+    public List<String> failures() {
         List<String> failures = new ArrayList<>();
         writeClients.forEach(w -> w.workload()
                 .failures()
