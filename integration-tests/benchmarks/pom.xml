@@ -5,11 +5,12 @@
   <modelVersion>4.0.0</modelVersion>
   <parent><groupId>org.haarbiter</groupId><artifactId>integration-tests</artifactId><version>0.1.0</version></parent>
   <artifactId>benchmarks</artifactId>
-  <name>HA Arbiter: benchmarks and demo</name>
+  <name>HA Arbiter: benchmarks</name>
 
   <dependencies>
     <dependency><groupId>org.haarbiter</groupId><artifactId>testkit</artifactId></dependency>
     <dependency><groupId>org.haarbiter</groupId><artifactId>dns-server</artifactId></dependency>
+    <dependency><groupId>org.haarbiter</groupId><artifactId>member-workload</artifactId></dependency>
     <dependency><groupId>redis.clients</groupId><artifactId>jedis</artifactId></dependency>
     <dependency><groupId>info.picocli</groupId><artifactId>picocli</artifactId></dependency>
     <!-- The testkit needs it at run time, and the inherited test scope would hide it. -->

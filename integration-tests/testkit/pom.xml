@@ -11,7 +11,6 @@
     <dependency><groupId>org.haarbiter</groupId><artifactId>ha-common</artifactId></dependency>
     <dependency><groupId>org.haarbiter</groupId><artifactId>ha-agent</artifactId></dependency>
     <dependency><groupId>org.haarbiter</groupId><artifactId>ha-master</artifactId></dependency>
-    <dependency><groupId>org.haarbiter</groupId><artifactId>member-workload</artifactId></dependency>
     <dependency><groupId>com.mysql</groupId><artifactId>mysql-connector-j</artifactId></dependency>
     <dependency><groupId>redis.clients</groupId><artifactId>jedis</artifactId></dependency>
     <dependency><groupId>io.lettuce</groupId><artifactId>lettuce-core</artifactId></dependency>

@@ -47,7 +47,7 @@ public final class MassFailureBench implements Callable<Integer> {
     private static final int AGENTS_PER_SECOND = 200;
 
     /** The fault to inject. */
-    public enum Scenario {
+    enum Scenario {
         /** The site that hosts the leader and a quarter of the primaries is lost. */
         SITE,
         /** A tenth of the primaries are killed within a second. */
@@ -59,14 +59,14 @@ public final class MassFailureBench implements Callable<Integer> {
     }
 
     @Option(names = "--groups", description = "number of groups of 4 members, 40 to 1500 (default: ${DEFAULT-VALUE})")
-    public int groups = 1_000;
+    private int groups = 1_000;
 
     @Option(
             names = "--fault",
             split = ",",
             paramLabel = "join|upgrade|kills|site",
             description = "in this order, on one fleet; site comes last (default: all)")
-    public List<Scenario> scenarios = List.of(Scenario.JOIN, Scenario.UPGRADE, Scenario.KILLS, Scenario.SITE);
+    private List<Scenario> scenarios = List.of(Scenario.JOIN, Scenario.UPGRADE, Scenario.KILLS, Scenario.SITE);
 
     @Option(
             names = "--masters",

@@ -19,6 +19,7 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.haarbiter.bench.member.MemberFleet;
 import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.DataClient;
 import org.haarbiter.testkit.HistoryChecker;
@@ -29,7 +30,6 @@ import org.haarbiter.testkit.WriteWorkload;
 import org.haarbiter.testkit.cluster.Checkout;
 import org.haarbiter.testkit.cluster.CommandOutput;
 import org.haarbiter.testkit.cluster.Distribution;
-import org.haarbiter.testkit.cluster.MemberFleet;
 import org.haarbiter.testkit.cluster.ProcessStats;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
 import org.haarbiter.testkit.cluster.WorkDirectories;
@@ -50,7 +50,7 @@ public final class MemberBench implements Callable<Integer> {
     private static final Duration TIMEOUT = Duration.ofMinutes(2);
     private static final int FAULT_RUN_SECONDS = 12;
     private static final int PRE_FAULT_SECONDS = 6;
-    private static final int COST_SECONDS = 15;
+
     private static final int RATE = 100;
 
     /** Bindings per second while reads are measured. Each binding is accompanied by a fixed number of reads. */
@@ -58,8 +58,6 @@ public final class MemberBench implements Callable<Integer> {
 
     private static final int READS_PER_BINDING = 20;
     private static final int BASELINE_ROWS = 1_000;
-    private static final int WARM_UP_SECONDS = 20;
-    private static final int LATENCY_SECONDS = 60;
 
     /**
      * The request rate per service while latencies are measured. It must leave spare CPU, or the results would reflect
@@ -98,6 +96,12 @@ public final class MemberBench implements Callable<Integer> {
             defaultValue = "12")
     private int rounds;
 
+    @Option(
+            names = "--seconds",
+            description =
+                    "duration of the latency measurement; its warm-up takes a third of that, and each cost measurement a quarter (default: ${DEFAULT-VALUE})")
+    private int latencySeconds = 60;
+
     @Option(names = "--throughput-only", description = "measure only the requests per second of service CPU time")
     private boolean throughputOnly;
 
@@ -119,6 +123,10 @@ public final class MemberBench implements Callable<Integer> {
     public Integer call() throws IOException, SQLException, InterruptedException {
         if (runs < 0 || shards.stream().anyMatch(count -> count < 1 || count > 4_096)) {
             System.err.println("--runs " + runs + ", --shards " + shards + " (must be 0 or more, and 1 to 4096 each)");
+            return CommandLine.ExitCode.USAGE;
+        }
+        if (latencySeconds < 4) {
+            System.err.println("--seconds " + latencySeconds + " (must be 4 or more)");
             return CommandLine.ExitCode.USAGE;
         }
         if (rounds < 1) {
@@ -152,6 +160,10 @@ public final class MemberBench implements Callable<Integer> {
             System.out.println(mapper.writeValueAsString(results));
         }
         return 0;
+    }
+
+    private int costSeconds() {
+        return latencySeconds / 4;
     }
 
     private void measureManagedGroup() throws IOException, SQLException, InterruptedException {
@@ -230,11 +242,11 @@ public final class MemberBench implements Callable<Integer> {
         long serverPid = fleet.primary().pid();
         long servicePid = fleet.service().pid();
         double[] cpuAtStart = {ProcessStats.cpuSeconds(serverPid), ProcessStats.cpuSeconds(servicePid)};
-        JsonNode unused = runLoad(fleet, fleet.url(), RATE, 0, COST_SECONDS, workDir.resolve("ledger"));
+        JsonNode unused = runLoad(fleet, fleet.url(), RATE, 0, costSeconds(), workDir.resolve("ledger"));
         int bindings = countSuccesses(workDir.resolve("ledger"));
         double[] cpuAfterBindings = {ProcessStats.cpuSeconds(serverPid), ProcessStats.cpuSeconds(servicePid)};
-        JsonNode readReport =
-                runLoad(fleet, fleet.url(), READ_TEST_RATE, READS_PER_BINDING, COST_SECONDS, workDir.resolve("ledger"));
+        JsonNode readReport = runLoad(
+                fleet, fleet.url(), READ_TEST_RATE, READS_PER_BINDING, costSeconds(), workDir.resolve("ledger"));
         int reads = readReport.at("/reads/latency/count").asInt();
         double cpuAfterReads = ProcessStats.cpuSeconds(serverPid);
         double serviceCpuAfterReads = ProcessStats.cpuSeconds(servicePid);
@@ -242,7 +254,7 @@ public final class MemberBench implements Callable<Integer> {
         try (WriteWorkload direct = WriteWorkload.start(
                 fleet.cluster().dns().writeTarget(),
                 WriteWorkload.Config.of(4, RATE).withFirstId(1_000_000_000L))) {
-            LockSupport.parkNanos(Duration.ofSeconds(COST_SECONDS).toNanos());
+            LockSupport.parkNanos(Duration.ofSeconds(costSeconds()).toNanos());
             writes = direct.history().ids().size();
         }
         double cpuAfterInserts = ProcessStats.cpuSeconds(serverPid);
@@ -253,12 +265,12 @@ public final class MemberBench implements Callable<Integer> {
                 List.of(new HistoryChecker.Writer(1_000_000_000L, 1_000_000_001L)),
                 READ_TEST_RATE * READS_PER_BINDING,
                 Host.local())) {
-            LockSupport.parkNanos(Duration.ofSeconds(COST_SECONDS).toNanos());
+            LockSupport.parkNanos(Duration.ofSeconds(costSeconds()).toNanos());
             selects = direct.reads().size();
         }
         double cpuAfterSelects = ProcessStats.cpuSeconds(serverPid);
         SqlServer primary = fleet.primary();
-        int transactions = RATE * COST_SECONDS;
+        int transactions = RATE * costSeconds();
         double transactionCpu = measureTransactions(primary, transactions);
         double cpuPerBinding = (cpuAfterBindings[0] - cpuAtStart[0]) / Math.max(1, bindings);
         reportCost("MySQL, per bind or unbind", "mysql_ms_per_binding", cpuAfterBindings[0] - cpuAtStart[0], bindings);
@@ -355,8 +367,8 @@ public final class MemberBench implements Callable<Integer> {
             }
             awaitReplicas(fleet);
             // The warm-up run opens the connections and triggers JIT compilation.
-            List<JsonNode> unused = runLoads(fleet, workDir, WARM_UP_SECONDS);
-            List<JsonNode> reports = runLoads(fleet, workDir, LATENCY_SECONDS);
+            List<JsonNode> unused = runLoads(fleet, workDir, latencySeconds / 3);
+            List<JsonNode> reports = runLoads(fleet, workDir, latencySeconds);
             for (int i = 0; i < shards.size(); i++) {
                 results.put("shards_" + shards.get(i), reports.get(i));
                 System.out.printf(

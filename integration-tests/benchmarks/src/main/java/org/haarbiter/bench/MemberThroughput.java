@@ -22,13 +22,13 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BiConsumer;
 import java.util.function.IntFunction;
+import org.haarbiter.bench.member.SearchClients;
+import org.haarbiter.bench.member.UnmanagedMemberStack;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.member.core.ShardMap;
 import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.cluster.ProcessStats;
-import org.haarbiter.testkit.cluster.SearchClients;
-import org.haarbiter.testkit.cluster.UnmanagedMemberStack;
 import org.haarbiter.testkit.cluster.WorkDirectories;
 
 /**

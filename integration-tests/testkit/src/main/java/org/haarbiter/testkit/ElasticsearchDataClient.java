@@ -12,7 +12,6 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.member.derived.MemberDocument;
 import org.haarbiter.testkit.HistoryChecker.Writer;
 import org.haarbiter.testkit.MessageStream.Bulk;
 
@@ -119,8 +118,7 @@ record ElasticsearchDataClient(MessageStream stream, List<ElasticsearchCluster> 
                 Bulk bulk = new Bulk();
                 long reached = position;
                 // Include earlier messages that the server rejected, because there must be no gaps below a checkpoint.
-                for (MemberDocument message :
-                        stream.read(partition, position, MAX_MESSAGES).documents()) {
+                for (MessageStream.Message message : stream.read(partition, position, MAX_MESSAGES)) {
                     bulk.document(ElasticsearchCluster.WRITE_ALIAS, message);
                     reached = message.version();
                 }

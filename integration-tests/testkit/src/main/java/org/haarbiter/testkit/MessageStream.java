@@ -5,28 +5,22 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
-import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Deque;
 import java.util.List;
 import java.util.Map;
+import java.util.ServiceLoader;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CopyOnWriteArrayList;
-import org.haarbiter.member.derived.MemberDocument;
-import org.haarbiter.member.derived.SearchCluster;
-import org.haarbiter.member.settings.MemberSettings;
-import org.haarbiter.member.stream.Backfill;
-import org.haarbiter.member.stream.StreamConsumer;
-import org.haarbiter.member.stream.Topic;
 import org.jspecify.annotations.Nullable;
 
 /**
  * An in-process message queue that carries clients' writes from one Elasticsearch cluster to the
  * others. Because it is in-process, clients on isolated hosts can still append, and the queue is the record of their
- * writes. It is consumed by the production {@link StreamConsumer}. Messages in a partition are numbered from 1. The
+ * writes. {@link StreamConsumerFactory} starts its consumers. Messages in a partition are numbered from 1. The
  * message number is the document version, so duplicate or late delivery is harmless.
  *
  * <p>Each cluster has one <i>checkpoint document</i> per partition, in the index {@value #CHECKPOINTS}. The cluster has
@@ -36,7 +30,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Thread-safe.
  */
-public final class MessageStream implements Topic, AutoCloseable {
+public final class MessageStream implements AutoCloseable {
 
     /** Index of the checkpoint documents; their ids are the names of the partitions. */
     public static final String CHECKPOINTS = "ha-checkpoint";
@@ -44,15 +38,12 @@ public final class MessageStream implements Topic, AutoCloseable {
     private static final ObjectMapper JSON = new ObjectMapper();
     private static final int CONFLICT = 409;
 
-    /**
-     * The consumer's poll interval. It is shorter than that of {@code member consume} because a switch waits for two
-     * polls, which would distort measurements of the arbiter.
-     */
-    private static final Duration POLL_INTERVAL = Duration.ofMillis(50);
+    /** A document, whose version is its number in its partition. */
+    public record Message(String id, long version, String body) {}
 
-    private final SortedMap<String, List<MemberDocument>> partitions = new TreeMap<>();
+    private final SortedMap<String, List<Message>> partitions = new TreeMap<>();
     private final Deque<String> idlePartitions = new ArrayDeque<>();
-    private final List<StreamConsumer> consumers = new CopyOnWriteArrayList<>();
+    private final List<Runnable> stopActions = new CopyOnWriteArrayList<>();
 
     /** Creates a stream with one partition, so that consumers can report a position from the start. */
     public MessageStream() {
@@ -61,34 +52,29 @@ public final class MessageStream implements Topic, AutoCloseable {
 
     /** Appends a message and returns its number. Creates the partition if necessary. */
     public synchronized long append(String partition, String id, String body) {
-        List<MemberDocument> messages = partitions.computeIfAbsent(partition, p -> new ArrayList<>());
-        messages.add(new MemberDocument(id, messages.size() + 1L, body));
+        List<Message> messages = partitions.computeIfAbsent(partition, p -> new ArrayList<>());
+        messages.add(new Message(id, messages.size() + 1L, body));
         return messages.size();
     }
 
-    @Override
-    public synchronized EndOffsets endOffsets() {
+    /** The number of the last message, by partition. */
+    public synchronized Map<String, Long> endOffsets() {
         Map<String, Long> ends = new TreeMap<>();
         partitions.forEach((partition, messages) -> ends.put(partition, (long) messages.size()));
-        return new EndOffsets(ends, System.currentTimeMillis());
+        return ends;
     }
 
-    @Override
+    /** The number of the last message; 0 for none. */
     public synchronized long endOffset(String partition) {
         return partitions.getOrDefault(partition, List.of()).size();
     }
 
-    @Override
-    public long startOffset(String partition) {
-        return 0;
-    }
-
-    @Override
-    public synchronized Messages read(String partition, long position, int maxMessages) {
-        List<MemberDocument> messages = partitions.getOrDefault(partition, List.of());
+    /** The messages that follow the one with the number {@code position}. */
+    public synchronized List<Message> read(String partition, long position, int maxMessages) {
+        List<Message> messages = partitions.getOrDefault(partition, List.of());
         int from = (int) Math.min(position, messages.size());
         int to = Math.min(messages.size(), from + maxMessages);
-        return new Messages(List.copyOf(messages.subList(from, to)), to);
+        return List.copyOf(messages.subList(from, to));
     }
 
     /**
@@ -111,16 +97,12 @@ public final class MessageStream implements Topic, AutoCloseable {
 
     /** Starts the consumer used by {@code member consume} for the cluster. It connects from the given host. */
     public void startConsumer(ElasticsearchCluster cluster, Host host) throws IOException {
-        MemberSettings.Cluster nodes = new MemberSettings.Cluster(
-                cluster.nodes().stream().map(ElasticsearchNode::http).toList(), null, null);
+        StreamConsumerFactory factory = ServiceLoader.load(StreamConsumerFactory.class)
+                .findFirst()
+                .orElseThrow(() -> new IOException("Elasticsearch needs the module benchmarks on the class path."));
         try {
             // The consumer's threads inherit the network namespace of the thread that starts them.
-            consumers.addAll(host.call(() -> StreamConsumer.start(
-                    cluster.name(),
-                    Map.of(MemberSettings.STREAM, this),
-                    new SearchCluster(ElasticsearchCluster.STREAM_ALIAS, nodes),
-                    Backfill.none(true),
-                    POLL_INTERVAL)));
+            stopActions.add(host.call(() -> factory.start(this, cluster)));
         } catch (Exception e) {
             throw new IOException("cannot start the consumer of " + cluster.name() + ": " + e, e);
         }
@@ -129,14 +111,14 @@ public final class MessageStream implements Topic, AutoCloseable {
     /** Stops all consumers. */
     @Override
     public void close() {
-        consumers.forEach(StreamConsumer::close);
+        stopActions.forEach(Runnable::run);
     }
 
     /** A {@code _bulk} request under construction. */
     static final class Bulk {
         private final StringBuilder lines = new StringBuilder();
 
-        void document(String index, MemberDocument message) {
+        void document(String index, Message message) {
             add(index, message.id(), message.version(), message.body());
         }
 

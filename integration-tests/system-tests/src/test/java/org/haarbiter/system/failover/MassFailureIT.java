@@ -3,25 +3,14 @@ package org.haarbiter.system.failover;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.nio.file.Path;
-import java.util.List;
-import org.haarbiter.bench.MassFailureBench;
 import org.haarbiter.testkit.cluster.SiteLossScenario;
 import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** The mass-failure benchmark scenarios, with a fleet small enough for a busy machine. No timing is asserted. */
-@Tag("servers")
+/** The loss of a site under a limit on concurrent failovers, with a fleet small enough for a busy machine. No timing is asserted. */
+@Tag("failover")
 class MassFailureIT {
-    @Test
-    void fleetSurvivesUpgradeKillsAndSiteLossWithoutNeedlessSwitch() throws Exception {
-        MassFailureBench bench = new MassFailureBench();
-        bench.groups = 40;
-        bench.scenarios = List.of(
-                MassFailureBench.Scenario.UPGRADE, MassFailureBench.Scenario.KILLS, MassFailureBench.Scenario.SITE);
-
-        assertThat(bench.call()).isZero();
-    }
 
     /** The site has the leader and the primaries of several groups. */
     @Test

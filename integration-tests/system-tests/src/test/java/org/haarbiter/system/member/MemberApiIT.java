@@ -34,6 +34,7 @@ import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
+import org.haarbiter.bench.member.SearchClients;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.member.MemberMain;
 import org.haarbiter.member.api.TrafficReport;
@@ -46,7 +47,6 @@ import org.haarbiter.testkit.ReplicatedGroup;
 import org.haarbiter.testkit.ServerBinaries;
 import org.haarbiter.testkit.SqlServer;
 import org.haarbiter.testkit.cluster.Checkout;
-import org.haarbiter.testkit.cluster.SearchClients;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
@@ -57,7 +57,7 @@ import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Tests a process of the member service on one MySQL server: its OpenAPI description, floods, nginx and signals. */
-@Tag("servers")
+@Tag("member")
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class MemberApiIT {

@@ -35,7 +35,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Tests the service's cache on a real Redis with delayed and reordered updates. Time is counted in writes, so the
  * results are the same on every machine.
  */
-@Tag("servers")
+@Tag("member")
 class MemberCacheIT {
     private static final Duration TIMEOUT = Duration.ofMinutes(1);
     private static final int MEMBERS = 2_000;

@@ -7,19 +7,19 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.function.Consumer;
+import org.haarbiter.bench.member.MemberFleet;
+import org.haarbiter.bench.member.MemberSiteLoss;
 import org.haarbiter.member.load.LoadGenerator;
 import org.haarbiter.member.load.Verification;
 import org.haarbiter.system.RootPrivileges;
 import org.haarbiter.testkit.cluster.CommandOutput;
-import org.haarbiter.testkit.cluster.MemberFleet;
-import org.haarbiter.testkit.cluster.MemberSiteLoss;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
 import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Runs the member service in two data centres, and partitions one of them. The demo reports the recovery times. */
-@Tag("servers")
+@Tag("member-fleet")
 class MemberCentresIT {
     @Test
     void otherCentreKeepsServingAndLostCentreCatchesUp() throws Exception {

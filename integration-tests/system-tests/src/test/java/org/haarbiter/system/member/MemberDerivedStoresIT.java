@@ -33,6 +33,7 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.awaitility.core.ConditionFactory;
 import org.awaitility.core.ThrowingRunnable;
+import org.haarbiter.bench.member.MemberStreamConsumers;
 import org.haarbiter.common.http.MetricsText;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.tls.TestCa;
@@ -80,7 +81,7 @@ import org.junit.jupiter.api.io.TempDir;
 import redis.clients.jedis.Jedis;
 
 /** Damages real derived stores, and checks that they report it and recover. Redis and RocketMQ use TLS and logins. */
-@Tag("servers")
+@Tag("member")
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @SuppressWarnings("NullAway.Init")
 class MemberDerivedStoresIT {
@@ -589,7 +590,8 @@ class MemberDerivedStoresIT {
     }
 
     private ConsumerService startConsumer(MessageStream stream) {
-        ConsumerService consumers = register(new ConsumerService(settings, shards, Map.of("stream", stream)));
+        ConsumerService consumers = register(
+                new ConsumerService(settings, shards, Map.of("stream", new MemberStreamConsumers.StreamTopic(stream))));
         stores.all().forEach((name, store) -> consumers.consume(name, store, false));
         return consumers;
     }

@@ -10,11 +10,11 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
+import org.haarbiter.bench.member.MemberFleet;
 import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.SqlServer;
 import org.haarbiter.testkit.cluster.CommandOutput;
-import org.haarbiter.testkit.cluster.MemberFleet;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
 import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.junit.jupiter.api.Tag;
@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Test;
  * Runs the member service as a user would, while the primaries of its shards, its local cache and its stream are
  * killed. {@code ElasticsearchFaultsIT} covers the same consumer during search cluster failures.
  */
-@Tag("servers")
+@Tag("member-fleet")
 class MemberIT {
     /** Bindings per second. Below the default, because the service is not warmed up. */
     private static final int RATE = Math.max(3, MemberFleet.RATE / 2);

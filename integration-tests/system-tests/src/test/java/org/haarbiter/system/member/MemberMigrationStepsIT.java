@@ -31,6 +31,7 @@ import java.util.concurrent.FutureTask;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.haarbiter.bench.member.LegacyFixture;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.member.MemberMain;
@@ -72,7 +73,6 @@ import org.haarbiter.testkit.ServerSpec;
 import org.haarbiter.testkit.SqlServer;
 import org.haarbiter.testkit.TestAccount;
 import org.haarbiter.testkit.cluster.Checkout;
-import org.haarbiter.testkit.cluster.LegacyFixture;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
@@ -83,7 +83,7 @@ import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Takes one migration through its phases and special cases, on one MySQL server and PostgreSQL. The tests build on each other. */
-@Tag("servers")
+@Tag("member")
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class MemberMigrationStepsIT {

@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.NoSuchElementException;
 import org.awaitility.core.ConditionFactory;
+import org.haarbiter.bench.member.UnmanagedMemberStack;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.member.MemberMain;
 import org.haarbiter.member.core.ShardMap;
@@ -30,7 +31,6 @@ import org.haarbiter.testkit.ServerSpec;
 import org.haarbiter.testkit.SqlServer;
 import org.haarbiter.testkit.TestAccount;
 import org.haarbiter.testkit.cluster.Checkout;
-import org.haarbiter.testkit.cluster.UnmanagedMemberStack;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -45,7 +45,7 @@ import redis.clients.jedis.exceptions.JedisDataException;
  * Reads by ID and by account while real servers are slow, stuck or down. Groups {@code a} and {@code b} share their
  * servers, but each reaches the primary through a proxy of its own.
  */
-@Tag("servers")
+@Tag("member")
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @SuppressWarnings("NullAway.Init")
 class MemberReadsIT {

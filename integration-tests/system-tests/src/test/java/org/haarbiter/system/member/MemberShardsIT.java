@@ -60,7 +60,7 @@ import org.junit.jupiter.api.io.TempDir;
 import picocli.CommandLine;
 
 /** Tests the member service's transactions on a real server. {@code BindingsTest} assumes this behaviour. */
-@Tag("servers")
+@Tag("engines")
 @Tag("gate")
 class MemberShardsIT {
     private static final Duration TIMEOUT = Duration.ofMinutes(3);

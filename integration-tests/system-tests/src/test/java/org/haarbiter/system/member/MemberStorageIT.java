@@ -56,7 +56,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Tests idempotency keys, schema checks, locked rows and the scheduled audit. Each test has its own schemas on one server. */
-@Tag("servers")
+@Tag("member")
 @Timeout(300)
 class MemberStorageIT {
     private static final HostPort ADDRESS = new HostPort("127.0.212.9", 24_316);

@@ -25,7 +25,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The member service sends its password only to authenticated servers. */
-@Tag("servers")
+@Tag("member")
 class MemberTlsIT {
     private static final String HOST_PREFIX = "127.0.1.";
     private static final int PORT = 24_340;

@@ -1,4 +1,4 @@
-package org.haarbiter.testkit.cluster;
+package org.haarbiter.bench.member;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -30,6 +30,9 @@ import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.Host;
 import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.SqlServer;
+import org.haarbiter.testkit.cluster.Checkout;
+import org.haarbiter.testkit.cluster.CommandOutput;
+import org.haarbiter.testkit.cluster.TestClusterSpec;
 
 /**
  * Migrates members from PostgreSQL to a managed MySQL group under load, through the shipped commands. During the copy, it

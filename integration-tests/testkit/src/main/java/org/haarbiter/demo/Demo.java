@@ -141,7 +141,7 @@ public final class Demo implements Callable<Integer> {
     }
 
     /** Prints why the demo has failed; returns the exit code. */
-    static int reportFailure(Exception e) {
+    public static int reportFailure(Exception e) {
         // Print only the first line. The rest is log output, which is saved separately.
         String cause = String.valueOf(e.getMessage()).lines().findFirst().orElse(e.toString());
         System.err.println("==> the demo has failed: " + cause);
@@ -149,7 +149,7 @@ public final class Demo implements Callable<Integer> {
     }
 
     /** Saves the logs if the demo failed, and returns the exit code. */
-    static int finish(int exitCode, Path workDir) throws IOException {
+    public static int finish(int exitCode, Path workDir) throws IOException {
         if (exitCode != 0) {
             Path logs = WorkDirectories.saveLogs(workDir, Files.createTempDirectory("ha-arbiter-demo-logs-"));
             System.err.println("==> the logs of all servers, agents and masters are kept in " + logs);
@@ -298,12 +298,13 @@ public final class Demo implements Callable<Integer> {
     }
 
     /** The console's URL for a browser on this machine. */
-    static String consoleUrl(TestCluster cluster) {
+    public static String consoleUrl(TestCluster cluster) {
         return "http://"
                 + cluster.masters().adminAddress(cluster.masters().names().get(0)) + "/console/";
     }
 
-    static void log(String text) {
+    /** Prints a step of a demo. */
+    public static void log(String text) {
         System.out.println("==> " + text);
     }
 }

@@ -1,4 +1,4 @@
-package org.haarbiter.testkit.cluster;
+package org.haarbiter.bench.member;
 
 import java.io.IOException;
 import java.nio.file.Files;
@@ -8,6 +8,8 @@ import java.util.Set;
 import java.util.TreeSet;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.testkit.PostgresServer;
+import org.haarbiter.testkit.cluster.Checkout;
+import org.haarbiter.testkit.cluster.WorkDirectories;
 
 /** A legacy member database on PostgreSQL, prepared and configured with the shipped samples. Not thread-safe. */
 public final class LegacyFixture implements AutoCloseable {

@@ -1,4 +1,4 @@
-package org.haarbiter.testkit.cluster;
+package org.haarbiter.bench.member;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.MappingIterator;
@@ -19,6 +19,8 @@ import org.haarbiter.testkit.DnsQuery;
 import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.SqlServer;
 import org.haarbiter.testkit.WriteWorkload;
+import org.haarbiter.testkit.cluster.CommandOutput;
+import org.haarbiter.testkit.cluster.TestCluster;
 
 /**
  * Partitions the south of a two-centre {@link MemberFleet} while clients use the north, and then heals the partition.

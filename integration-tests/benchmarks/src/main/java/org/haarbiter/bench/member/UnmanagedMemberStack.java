@@ -1,4 +1,4 @@
-package org.haarbiter.testkit.cluster;
+package org.haarbiter.bench.member;
 
 import java.io.Closeable;
 import java.io.IOException;
@@ -19,6 +19,7 @@ import org.haarbiter.testkit.ReplicatedGroup;
 import org.haarbiter.testkit.SentinelProcess;
 import org.haarbiter.testkit.ServerSpec;
 import org.haarbiter.testkit.SqlServer;
+import org.haarbiter.testkit.cluster.WorkDirectories;
 
 /** MySQL, Redis and a Sentinel for the member service, without an arbiter. Not thread-safe. */
 public final class UnmanagedMemberStack implements AutoCloseable {

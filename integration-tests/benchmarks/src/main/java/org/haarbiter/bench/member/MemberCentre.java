@@ -1,4 +1,4 @@
-package org.haarbiter.testkit.cluster;
+package org.haarbiter.bench.member;
 
 import java.io.IOException;
 import java.nio.file.Path;

@@ -1,4 +1,4 @@
-package org.haarbiter.demo;
+package org.haarbiter.bench.member;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.PropertyNamingStrategies;
@@ -6,7 +6,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.sql.SQLException;
 import java.util.concurrent.Callable;
-import org.haarbiter.testkit.cluster.MigrationScenario;
+import org.haarbiter.demo.Demo;
 import org.haarbiter.testkit.cluster.WorkDirectories;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;

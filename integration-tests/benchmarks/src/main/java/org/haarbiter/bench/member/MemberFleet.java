@@ -1,4 +1,4 @@
-package org.haarbiter.testkit.cluster;
+package org.haarbiter.bench.member;
 
 import java.io.IOException;
 import java.io.InputStream;
@@ -36,6 +36,14 @@ import org.haarbiter.testkit.RocketMq;
 import org.haarbiter.testkit.SqlServer;
 import org.haarbiter.testkit.TestAccount;
 import org.haarbiter.testkit.VirtualNetwork;
+import org.haarbiter.testkit.cluster.ArbiterApi;
+import org.haarbiter.testkit.cluster.Checkout;
+import org.haarbiter.testkit.cluster.CommandOutput;
+import org.haarbiter.testkit.cluster.HactlRunner;
+import org.haarbiter.testkit.cluster.TestCluster;
+import org.haarbiter.testkit.cluster.TestClusterSpec;
+import org.haarbiter.testkit.cluster.TestTopology;
+import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -1,4 +1,4 @@
-package org.haarbiter.testkit.cluster;
+package org.haarbiter.bench.member;
 
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -13,6 +13,7 @@ import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+import org.haarbiter.testkit.cluster.WorkDirectories;
 
 /** Clients that search for members by platform under one caller name, at a fixed rate regardless of response time. */
 public final class SearchClients implements AutoCloseable {

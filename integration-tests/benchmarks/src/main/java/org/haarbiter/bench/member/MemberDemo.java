@@ -1,4 +1,4 @@
-package org.haarbiter.demo;
+package org.haarbiter.bench.member;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
@@ -12,6 +12,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import org.haarbiter.demo.Demo;
 import org.haarbiter.member.load.LedgerChecker;
 import org.haarbiter.member.load.LoadGenerator;
 import org.haarbiter.member.load.Verification;
@@ -21,9 +22,6 @@ import org.haarbiter.testkit.VirtualNetwork;
 import org.haarbiter.testkit.cluster.CommandOutput;
 import org.haarbiter.testkit.cluster.EnumNames;
 import org.haarbiter.testkit.cluster.HactlRunner;
-import org.haarbiter.testkit.cluster.MemberFleet;
-import org.haarbiter.testkit.cluster.MemberSiteLoss;
-import org.haarbiter.testkit.cluster.SearchClients;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
 import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.jspecify.annotations.Nullable;
