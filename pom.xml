@@ -25,8 +25,6 @@
     <project.build.outputTimestamp>2026-11-21T00:00:00Z</project.build.outputTimestamp>
     <!-- Tests on real servers (*IT): scripts/test.sh brings the servers and runs them. -->
     <skipITs>true</skipITs>
-    <!-- The JUnit tag expression that selects among them; scripts/test.sh narrows it for the gate. -->
-    <it.groups>servers</it.groups>
     <!-- Of Error Prone's checks only NullAway: the others take three times as long as the compiler. The profile 'thorough' has all. -->
     <errorprone.checks>-XepDisableAllChecks</errorprone.checks>
     <seeds>200</seeds>
@@ -273,8 +271,9 @@
         <plugin>
           <groupId>org.apache.maven.plugins</groupId><artifactId>maven-failsafe-plugin</artifactId><version>3.5.4</version>
           <configuration>
-            <groups>${it.groups}</groups>
             <trimStackTrace>false</trimStackTrace>
+            <!-- The optimizing compiler would take CPU time from the servers. -->
+            <argLine>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC</argLine>
           </configuration>
         </plugin>
         <plugin>
@@ -558,6 +557,72 @@ fi
   </build>
 
   <profiles>
+    <profile>
+      <!-- The build of demo.sh, bench.sh and chaos.sh: no test sources and no static analysis. -->
+      <id>quick</id>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId><artifactId>maven-compiler-plugin</artifactId>
+            <configuration>
+              <proc>none</proc>
+              <annotationProcessorPaths combine.self="override"/>
+              <compilerArgs combine.self="override"><arg>-XDstringConcat=inline</arg></compilerArgs>
+            </configuration>
+            <!-- maven.test.skip would also omit the test jars, which other modules must resolve. -->
+            <executions><execution><id>default-testCompile</id><phase>none</phase></execution></executions>
+          </plugin>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId><artifactId>maven-surefire-plugin</artifactId>
+            <executions><execution><id>default-test</id><phase>none</phase></execution></executions>
+          </plugin>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId><artifactId>maven-enforcer-plugin</artifactId>
+            <executions><execution><id>rules</id><phase>none</phase></execution></executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+    <profile>
+      <!-- Tests an existing build without changing it, so that several Maven processes can share a checkout. The property is the
+           name of the run, whose reports go to target/tests/NAME. See maven_tests in scripts/prepare.sh. -->
+      <id>prebuilt</id>
+      <activation><property><name>test.run</name></property></activation>
+      <properties>
+        <enforcer.skip>true</enforcer.skip>
+        <maven.main.skip>true</maven.main.skip>
+        <mdep.skip>true</mdep.skip>
+        <protobuf.skip>true</protobuf.skip>
+        <skipITs>false</skipITs>
+        <tempDir>surefire-${test.run}</tempDir>
+        <test.reports>${maven.multiModuleProjectDirectory}/target/tests/${test.run}/reports</test.reports>
+      </properties>
+      <build>
+        <pluginManagement>
+          <plugins>
+            <plugin>
+              <groupId>org.apache.maven.plugins</groupId><artifactId>maven-resources-plugin</artifactId>
+              <configuration><skip>true</skip></configuration>
+            </plugin>
+            <plugin>
+              <groupId>org.apache.maven.plugins</groupId><artifactId>maven-compiler-plugin</artifactId>
+              <configuration><skip>true</skip></configuration>
+            </plugin>
+            <plugin>
+              <groupId>org.apache.maven.plugins</groupId><artifactId>maven-surefire-plugin</artifactId>
+              <configuration><reportsDirectory>${test.reports}</reportsDirectory></configuration>
+            </plugin>
+            <plugin>
+              <groupId>org.apache.maven.plugins</groupId><artifactId>maven-failsafe-plugin</artifactId>
+              <configuration>
+                <reportsDirectory>${test.reports}</reportsDirectory>
+                <summaryFile>${test.reports}/${project.artifactId}-summary.xml</summaryFile>
+              </configuration>
+            </plugin>
+          </plugins>
+        </pluginManagement>
+      </build>
+    </profile>
     <profile>
       <!-- The full tier of scripts/test.sh uses it. -->
       <id>thorough</id>

@@ -27,7 +27,7 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
        scripts/bench.sh dns [--names N] [--seconds N] [--rounds N] [--rate QUERIES_PER_SECOND] [--only NAME,...] [--java-flags FLAGS] [--json]
        scripts/bench.sh dns --conformance [--server embedded|BIND|Knot|PowerDNS] [--packets N] [--seed N]
        scripts/bench.sh dns-propagation [--runs N] [--profile fast|normal|wan] [--json]
-       scripts/bench.sh member [--runs N] [--shards 16,1000] [--beside CHECKOUT] [--throughput-only | --idle-only] [--rounds N] [--json]
+       scripts/bench.sh member [--runs N] [--shards 16,1000] [--beside CHECKOUT] [--throughput-only | --idle-only] [--rounds N] [--seconds N] [--json]
        scripts/bench.sh migration [--members N] [--json]
        scripts/bench.sh simulate [--seeds N] [--from N] [--step N] [--seed N] [--groups N]
        scripts/bench.sh fuzz [--inputs N] [--seed N]
@@ -150,6 +150,7 @@ case $command in
     need_build_tools
     "$home/scripts/install-servers.sh" "$engine" bind >&2
     if [[ " $* " == *" --baseline"[\ =]"containers "* ]]; then
+      trap stop_containers EXIT
       prepare_containers >&2
       [ -z "${HA_NO_CONTAINERS:-}" ] || die "--baseline containers needs a container engine: $HA_NO_CONTAINERS"
     fi
@@ -280,11 +281,11 @@ case $command in
     need_build_tools
     "$home/scripts/install-servers.sh" mysql postgresql bind >&2
     build
-    run_java benchmarks org.haarbiter.demo.MigrationDemo --members 1000000 "$@"
+    run_java benchmarks org.haarbiter.bench.member.MigrationDemo --members 1000000 "$@"
     ;;
   simulate)
     need_build_tools
-    build
+    build simulator
     # shellcheck disable=SC2034
     java_flags="-Xmx1g -Xmn64m -XX:+UseParallelGC -XX:+UseTransparentHugePages"
     run_java simulator org.haarbiter.sim.SimulatorMain "$@"
@@ -301,9 +302,10 @@ case $command in
       shift 2
     done
     need_build_tools
-    cd "$home"
-    mvn -B -q -pl ha-common,dns-adapter/server,ha-agent,ha-master -am -Dspotless.check.skip -Dsurefire.failIfNoSpecifiedTests=false \
-      -Dtest='*FuzzTest' -Dfuzz.inputs="$inputs" ${seed:+"$seed"} test 2>&1 |
+    modules=(-pl "ha-common,dns-adapter/server,ha-agent,ha-master" -am)
+    [ -n "${HA_PREBUILT:-}" ] || (cd "$home" && mvn -B -q "${modules[@]}" test-compile)
+    maven_tests fuzz -q "${modules[@]}" -Dsurefire.failIfNoSpecifiedTests=false \
+      -Dtest='*FuzzTest' -Dfuzz.inputs="$inputs" ${seed:+"$seed"} surefire:test 2>&1 |
       grep --line-buffered -E '^fuzz |ERROR|reader '
     ;;
   beside) beside "$@" ;;

@@ -76,7 +76,11 @@ elif [ "$program" = MigrationDemo ]; then
 fi
 
 need_build_tools
-say "installing missing servers"
-"$home/scripts/install-servers.sh" "$engine" "${servers[@]}"
-build
-run_java benchmarks "org.haarbiter.demo.$program" ${arguments[@]+"${arguments[@]}"}
+# The testkit does not contain the member service, whose consumer also feeds Elasticsearch.
+module=benchmarks package=bench.member
+if [ "$program" = Demo ]; then
+  package=demo
+  [ "$engine" = elasticsearch ] || module=testkit
+fi
+install_and_build "$module" "$engine" "${servers[@]}"
+run_java "$module" "org.haarbiter.$package.$program" ${arguments[@]+"${arguments[@]}"}

@@ -1,4 +1,4 @@
-# Sourced by demo.sh, test.sh and bench.sh: their common prerequisites.
+# Sourced by the scripts that build the project: their common prerequisites.
 # shellcheck shell=bash
 home=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 
@@ -29,28 +29,60 @@ need_build_tools() {
   [ "${version:-0}" -ge 17 ] || die "javac must be version 17 or newer, got ${version:-unknown}: install JDK 17, and point JAVA_HOME and PATH to it"
 }
 
-# forget_libraries: Maven copies each build's libraries but leaves other versions in place, which Java would also load.
-forget_libraries() { rm -rf "$home"/{*,*/*}/target/lib; }
+# lock_build: takes the right to change the build, until descriptor 9 is closed.
+lock_build() {
+  mkdir -p "$home/target"
+  exec 9>"$home/target/.lock"
+  flock --nonblock 9 || die "another script is building or testing $home: wait for it, or use a second checkout"
+}
 
-# build: builds all modules without running tests, unless nothing has changed.
-build() {
-  local stamp=$home/target/.built
-  if [ -e "$stamp" ] && [ -z "$(find "$home" -name target -prune -o \( -name '*.java' -o -name 'pom.xml' -o -name '*.proto' -o -path '*/src/*/resources/*' \) -newer "$stamp" -print -quit)" ]; then
-    return
-  fi
-  say "building (the first build downloads the libraries)"
-  local log
-  log=$(mktemp)
-  forget_libraries
-  (cd "$home" && mvn -B -q -DskipTests -Dspotless.check.skip package) >"$log" 2>&1 || {
-    tail -n 40 "$log" >&2
+# maven_package LOG OPTION...: runs Maven up to the phase package without the tests, and prints a line for each module.
+maven_package() {
+  local log=$1 line
+  shift
+  mkdir -p "${log%/*}"
+  # Maven copies each build's libraries but leaves other versions in place, which Java would also load. The stamps go with them.
+  rm -rf "$home"/{*,*/*}/target/{lib,.built}
+  (cd "$home" && mvn -B -ntp -Dstyle.color=never -DskipTests "$@" package) </dev/null 2>&1 | tee "$log" | while IFS= read -r line; do
+    [[ ! $line =~ Building\ jar:\ .*/([a-z-]+)-[0-9][^/]*[0-9]\.jar$ ]] || echo "    built ${BASH_REMATCH[1]} ($SECONDS s)"
+  done || {
+    grep --text -m 1 -A 40 'BUILD FAILURE' "$log" >&2 || tail -n 40 "$log" >&2
     die "the build failed; its full output is in $log"
   }
-  rm -f "$log"
+}
+
+# build [MODULE]: builds the product and a submodule of integration-tests (default: benchmarks), without test sources and static
+# analysis, unless nothing has changed.
+build() {
+  local module=integration-tests/${1:-benchmarks}
+  local stamp=$home/$module/target/.built
+  # test.sh sets it: other suites are using the build.
+  [ -z "${HA_PREBUILT:-}" ] || return 0
+  if [ -e "$stamp" ] && [ -z "$(find "$home" -name target -prune -o \( -name 'pom.xml' -o -path "$home/*/src/*" \) -newer "$stamp" -print -quit)" ]; then
+    return
+  fi
+  lock_build
+  # A file that changes during the build must be newer than the stamp.
+  touch "$home/target/.building"
+  say "building (the first build downloads the libraries)"
+  maven_package "$home/target/build.log" -Pquick -pl "ha-cli,$module" -am
+  say "creating the class archives, which speed up each start"
   # Without the archive, masters only start more slowly. The error has already been printed.
   "$home/scripts/archive-classes.sh" || true
-  mkdir -p "$home/target"
-  touch "$stamp"
+  mv "$home/target/.building" "$stamp"
+  exec 9>&-
+}
+
+# install_and_build MODULE SERVER...: does both at once, because each leaves a CPU idle for much of its time.
+install_and_build() {
+  # It reads a password for sudo from the terminal, and Ctrl-C reaches it, unlike a background job.
+  { "$home/scripts/install-servers.sh" "${@:2}" >&3 | build "$1"; } 3>&1
+}
+
+# maven_tests NAME OPTION|GOAL...: tests the existing build without changing it. The reports go to target/tests/NAME. The phase
+# test-compile compiles nothing here, but lets the modules find each other.
+maven_tests() {
+  (cd "$home" && MAVEN_OPTS="-Xms128m ${MAVEN_OPTS:-}" mvn -B -ntp -Dstyle.color=never "-Dtest.run=$1" test-compile "${@:2}") </dev/null
 }
 
 # run_java MODULE MAIN-CLASS ARGUMENTS...: runs a program of a submodule of integration-tests. The JVM flags are $java_flags, or by default
@@ -59,6 +91,6 @@ run_java() {
   local module=$1 main=$2
   shift 2
   local target=$home/integration-tests/$module/target jar
-  jar=$(ls "$target/$module"-*.jar | head -n 1)
+  jar=$(ls "$target/$module"-*[0-9].jar | head -n 1)
   (cd "$home" && exec "${JAVA_HOME:+$JAVA_HOME/bin/}java" ${java_flags:--Xmx512m -XX:+UseSerialGC -XX:TieredStopAtLevel=1} -cp "$jar:$target/lib/*" "$main" "$@")
 }
