@@ -38,7 +38,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests single-node clusters after crashes and manual changes. {@code ElasticsearchIT} covers whole groups. */
-@Tag("servers")
+@Tag("engines")
 class ElasticsearchEngineIT {
     private static final Duration TIMEOUT = Duration.ofMinutes(3);
     private static final Duration COMMAND_TIMEOUT = Duration.ofSeconds(10);
@@ -313,7 +313,7 @@ class ElasticsearchEngineIT {
 
     private static Observation await(Engine engine, Predicate<Observation> condition) {
         return Polling.await("the expected observation", TIMEOUT)
-                .pollInterval(Duration.ofMillis(20))
+                .pollInterval(Duration.ofMillis(100))
                 .until(() -> engine.observe(COMMAND_TIMEOUT), condition);
     }
 }

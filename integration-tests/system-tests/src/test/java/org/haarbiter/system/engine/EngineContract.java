@@ -501,7 +501,7 @@ abstract class EngineContract<S extends DatabaseServer> {
 
     static void awaitRow(EngineNode<?> node, long id) throws Exception {
         Polling.await(node.server + " has row " + id, EngineNode.TIMEOUT)
-                .pollInterval(Duration.ofMillis(2))
+                .pollInterval(Polling.backOff())
                 .until(() -> node.rows().contains(id));
     }
 

@@ -52,7 +52,7 @@ final class EngineNode<S extends DatabaseServer> implements AutoCloseable {
     /** A probe that times out repeats the previous observation, which may predate the command being awaited. */
     Observation await(String description, Predicate<Observation> condition) {
         return Polling.await(server + ": " + description, TIMEOUT)
-                .pollInterval(Duration.ofMillis(1))
+                .pollInterval(Polling.backOff())
                 .until(
                         () -> observe(POLL_PROBE_TIMEOUT),
                         obs -> (obs.fullResponse() || obs.state() != ServerState.RUNNING) && condition.test(obs));

@@ -51,7 +51,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-@Tag("servers")
+@Tag("engines")
 @Order(2)
 class MariadbEngineIT extends SqlContract {
     private static final int NOBODY_UID = 65_534;

@@ -45,7 +45,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-@Tag("servers")
+@Tag("engines")
 @Order(1)
 class MysqlEngineIT extends SqlContract {
 

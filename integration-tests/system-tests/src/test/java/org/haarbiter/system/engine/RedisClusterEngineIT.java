@@ -36,7 +36,7 @@ import org.junit.jupiter.api.io.TempDir;
 import redis.clients.jedis.Jedis;
 
 /** The engine with leases on a real Redis Cluster node that serves all slots. */
-@Tag("servers")
+@Tag("engines")
 class RedisClusterEngineIT {
     private static final Duration TIMEOUT = EngineNode.TIMEOUT;
 

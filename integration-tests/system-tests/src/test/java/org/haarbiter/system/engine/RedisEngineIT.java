@@ -51,7 +51,7 @@ import redis.clients.jedis.args.ClientPauseMode;
 import redis.clients.jedis.exceptions.JedisException;
 
 /** Version-independent tests, which run on the distribution's Redis only. */
-@Tag("servers")
+@Tag("engines")
 class RedisEngineIT extends RedisContract {
     @Override
     ServerBinaries.Program program() {

@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The Redis contract on the latest Redis release. */
-@Tag("servers")
+@Tag("engines")
 @Tag("full-only")
 class RedisNewestEngineIT extends RedisContract {
     @Override

@@ -45,7 +45,7 @@ import redis.clients.jedis.Protocol;
 import redis.clients.jedis.exceptions.JedisException;
 
 /** Prepares and restores real Redis servers and Sentinels. {@code ProtectRunningRedisGroupIT} covers the commands. */
-@Tag("servers")
+@Tag("engines")
 class RedisPreparerIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final String GROUP = "my_cache";

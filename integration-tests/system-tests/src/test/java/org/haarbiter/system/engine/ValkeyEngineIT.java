@@ -4,7 +4,7 @@ import org.haarbiter.testkit.ServerBinaries;
 import org.junit.jupiter.api.Tag;
 
 /** The Redis contract on Valkey. */
-@Tag("servers")
+@Tag("engines")
 @Tag("full-only")
 class ValkeyEngineIT extends RedisContract {
     @Override

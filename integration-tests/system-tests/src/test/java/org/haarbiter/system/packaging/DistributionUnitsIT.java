@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
  * Every engine under a real systemd, with unprivileged agents under the shipped unit. MariaDB runs under Debian's {@code mariadb.service}
  * and {@code mariadb.socket}, and Redis in the sandbox of Debian's {@code redis-server.service}. All engines share one boot and each step.
  */
-@Tag("servers")
+@Tag("packages")
 class DistributionUnitsIT {
     private static final String STEPS = "distribution-units.sh";
 
@@ -35,6 +35,7 @@ class DistributionUnitsIT {
                 workDir,
                 "--bind-ro=" + mysql + ":/opt/mysql",
                 "--bind-ro=" + home(ServerBinaries.elasticsearch().path()) + ":/opt/elasticsearch")) {
+            host.skipMasterClassArchive();
             for (Path deb : PackageRoot.debs()) {
                 Files.copy(deb, host.resolve("srv").resolve(deb.getFileName()));
             }

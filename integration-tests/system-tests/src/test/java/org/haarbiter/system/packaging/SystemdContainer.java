@@ -139,6 +139,16 @@ final class SystemdContainer implements AutoCloseable {
                         state -> state.out().matches("(running|degraded)\\s*"));
     }
 
+    /**
+     * Makes dpkg omit the script that creates the master's CDS archive, which takes 30 s of CPU time and saves 2 s at each start. The package
+     * installs without it. {@link SystemdIT} and {@link ReleasePackagesIT} install it unchanged.
+     */
+    void skipMasterClassArchive() throws IOException {
+        Files.writeString(
+                resolve("etc/dpkg/dpkg.cfg.d/ha-arbiter-test"),
+                "path-exclude=/usr/lib/ha-arbiter/master/bin/archive-classes.sh\n");
+    }
+
     /** Runs a script in the container and waits for it. */
     CommandOutput run(String script) throws IOException, InterruptedException {
         return CommandOutput.run(command(script));

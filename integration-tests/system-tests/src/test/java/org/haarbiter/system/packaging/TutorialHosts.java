@@ -54,6 +54,7 @@ final class TutorialHosts implements AutoCloseable {
                 for (Path deb : PackageRoot.arbiterDebs()) {
                     Files.copy(deb, host(n).resolve("srv").resolve(deb.getFileName()));
                 }
+                host(n).skipMasterClassArchive();
                 // These only slow down the installation of local packages.
                 host(n).runChecked("rm -rf /var/lib/apt/lists/* /etc/apt/apt.conf.d/* /var/lib/man-db/auto-update");
                 host(n).runChecked("hostname db-" + n + "; for n in 1 2 3; do echo 10.0.1.2$n db-$n; done >>/etc/hosts;"
