@@ -8,7 +8,6 @@
   <name>HA Arbiter: system tests</name>
 
   <properties>
-    <it.forks>1</it.forks>
     <it.java>${java.home}/bin/java</it.java>
   </properties>
 
@@ -17,6 +16,7 @@
     <dependency><groupId>org.haarbiter</groupId><artifactId>testkit</artifactId><scope>test</scope></dependency>
     <dependency><groupId>org.haarbiter</groupId><artifactId>benchmarks</artifactId><scope>test</scope></dependency>
     <dependency><groupId>org.haarbiter</groupId><artifactId>simulator</artifactId><scope>test</scope></dependency>
+    <dependency><groupId>org.haarbiter</groupId><artifactId>simulator</artifactId><version>${project.version}</version><type>test-jar</type><scope>test</scope></dependency>
     <dependency><groupId>org.haarbiter</groupId><artifactId>ha-cli</artifactId><scope>test</scope></dependency>
     <dependency><groupId>org.haarbiter</groupId><artifactId>ha-common</artifactId><type>test-jar</type><scope>test</scope></dependency>
     <dependency><groupId>org.haarbiter</groupId><artifactId>dns-providers</artifactId><type>test-jar</type><scope>test</scope></dependency>
@@ -67,10 +67,13 @@
         <groupId>org.apache.maven.plugins</groupId><artifactId>maven-failsafe-plugin</artifactId>
         <configuration>
           <!-- *IT starts real servers: scripts/install-servers.sh installs them, -DskipITs=false runs these tests. -->
-          <!-- scripts/test.sh runs two classes in parallel if the host allows it: see src/test/netns-jvm/bin/java. -->
-          <forkCount>${it.forks}</forkCount>
+          <!-- scripts/test.sh gives each suite a network namespace if the host allows it: see src/test/netns-jvm/bin/java. -->
           <jvm>${it.java}</jvm>
-          <environmentVariables><TEST_JAVA>${java.home}</TEST_JAVA></environmentVariables>
+          <environmentVariables>
+            <TEST_JAVA>${java.home}</TEST_JAVA>
+            <!-- For the member service, which no test runs for long enough to gain from the optimizing compiler. The other launchers have it. -->
+            <HA_ARBITER_JAVA_OPTIONS>-XX:TieredStopAtLevel=1</HA_ARBITER_JAVA_OPTIONS>
+          </environmentVariables>
         </configuration>
         <executions>
           <execution><goals><goal>integration-test</goal><goal>verify</goal></goals></execution>
@@ -81,49 +84,24 @@
 
   <profiles>
     <profile>
-      <!-- Engine tests mostly wait, so they run after the others, three classes in parallel, longest first (@Order). -Dit.test disables this profile. -->
-      <id>engines-at-once</id>
-      <activation><property><name>!it.test</name></property></activation>
+      <!-- Engine tests mostly wait and have their own addresses, so three classes run in parallel, longest first (@Order). -->
+      <id>parallel-classes</id>
       <build>
         <plugins>
           <plugin>
             <groupId>org.apache.maven.plugins</groupId><artifactId>maven-failsafe-plugin</artifactId>
-            <executions>
-              <execution>
-                <id>default</id>
-                <configuration>
-                  <excludes><exclude>**/engine/*IT.java</exclude><exclude>**/MemberShardsIT.java</exclude><exclude>**/containers/*IT.java</exclude></excludes>
-                </configuration>
-              </execution>
-              <execution>
-                <!-- In the host's network namespace, where Docker's bridges are. -->
-                <id>containers</id>
-                <goals><goal>integration-test</goal></goals>
-                <configuration>
-                  <forkCount>1</forkCount>
-                  <jvm>${java.home}/bin/java</jvm>
-                  <includes><include>**/containers/*IT.java</include></includes>
-                </configuration>
-              </execution>
-              <execution>
-                <id>engines</id>
-                <goals><goal>integration-test</goal></goals>
-                <configuration>
-                  <forkCount>1</forkCount>
-                  <includes><include>**/engine/*IT.java</include><include>**/MemberShardsIT.java</include></includes>
-                  <properties>
-                    <configurationParameters>
-                      junit.jupiter.execution.parallel.enabled = true
-                      junit.jupiter.execution.parallel.mode.default = same_thread
-                      junit.jupiter.execution.parallel.mode.classes.default = concurrent
-                      junit.jupiter.execution.parallel.config.strategy = fixed
-                      junit.jupiter.execution.parallel.config.fixed.parallelism = 3
-                      junit.jupiter.testclass.order.default = org.junit.jupiter.api.ClassOrderer$OrderAnnotation
-                    </configurationParameters>
-                  </properties>
-                </configuration>
-              </execution>
-            </executions>
+            <configuration>
+              <properties>
+                <configurationParameters>
+                  junit.jupiter.execution.parallel.enabled = true
+                  junit.jupiter.execution.parallel.mode.default = same_thread
+                  junit.jupiter.execution.parallel.mode.classes.default = concurrent
+                  junit.jupiter.execution.parallel.config.strategy = fixed
+                  junit.jupiter.execution.parallel.config.fixed.parallelism = 3
+                  junit.jupiter.testclass.order.default = org.junit.jupiter.api.ClassOrderer$OrderAnnotation
+                </configurationParameters>
+              </properties>
+            </configuration>
           </plugin>
         </plugins>
       </build>

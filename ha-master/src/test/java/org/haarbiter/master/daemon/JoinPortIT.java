@@ -57,7 +57,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Attacks on the join port of a real master, and the renewal and revocation of agents' certificates. */
-@Tag("servers")
+@Tag("components")
 class JoinPortIT {
     private static final AtomicInteger HOSTS = new AtomicInteger(100);
     private static @Nullable InitializedMaster shared;

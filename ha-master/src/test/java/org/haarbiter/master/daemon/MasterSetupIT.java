@@ -32,7 +32,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** {@code ha-master init} and {@code ha-master join} with a directory, and the renewal of a master's certificates. */
-@Tag("servers")
+@Tag("components")
 class MasterSetupIT {
     @TempDir
     Path directory = Path.of("");

@@ -10,6 +10,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.regex.MatchResult;
@@ -28,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  * violate an invariant or liveness within its seed budget. A search can take minutes, so the recorded seed is tried
  * first. {@link #main} updates the recorded seeds.
  */
-final class MutantRunner {
+public final class MutantRunner {
     private static final Pattern TOKEN = Pattern.compile("\\w+|\\S");
     private static final Path ROOT = root();
     private static final Path SEEDS_FILE =
@@ -209,6 +210,19 @@ final class MutantRunner {
         List<String> lines = new ArrayList<>();
         seeds.forEach((description, seed) -> lines.add(seed + " " + description));
         Files.write(SEEDS_FILE, lines);
+    }
+
+    /**
+     * Compiles a mutant of the catalog, for a test that runs it on real servers.
+     *
+     * @return the class files of the mutated source file, by binary name
+     */
+    public static Map<String, byte[]> classesOf(String description) throws IOException {
+        Mutant mutant = all().stream()
+                .filter(candidate -> candidate.description().equals(description))
+                .findFirst()
+                .orElseThrow(() -> new IllegalArgumentException("MutantCatalog has no mutant '" + description + "'"));
+        return compile(mutant.file(), mutatedSource(mutant));
     }
 
     /** The source file with the mutant applied. */

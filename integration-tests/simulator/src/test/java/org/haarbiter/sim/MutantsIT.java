@@ -7,7 +7,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The simulator catches all but the rarest mutants. This takes minutes, so it runs with the system tests. */
-@Tag("servers")
+@Tag("components")
 class MutantsIT {
 
     @Test

@@ -30,7 +30,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** {@code hactl adopt} and {@code hactl release} with real masters and agents. Servers and DNS are in memory. */
-@Tag("servers")
+@Tag("components")
 class AdoptReleaseIT {
 
     @TempDir

@@ -40,7 +40,7 @@ import redis.clients.jedis.JedisPubSub;
 import redis.clients.jedis.exceptions.JedisConnectionException;
 
 /** The masters' Sentinel port with {@code sentinel-tls}, used by Jedis and by the member service. */
-@Tag("servers")
+@Tag("components")
 @SuppressWarnings("NullAway.Init")
 class SentinelTlsIT {
     private static final Duration TIMEOUT = Duration.ofMinutes(1);

@@ -31,7 +31,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-@Tag("servers")
+@Tag("components")
 class PowerDnsApiIT extends DnsProviderContract {
 
     @TempDir

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Servers that are set up as {@code docs/how-to/dns.md} says take updates, and their secondaries follow. */
-@Tag("servers")
+@Tag("components")
 class DnsDocumentationIT {
 
     private static final Duration TIMEOUT = Duration.ofSeconds(10);

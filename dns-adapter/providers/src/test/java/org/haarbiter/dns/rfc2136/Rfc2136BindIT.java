@@ -22,6 +22,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 @Tag("gate")
+@Tag("components")
 class Rfc2136BindIT extends Rfc2136ServersContract {
 
     @TempDir

@@ -6,8 +6,10 @@ import org.haarbiter.dns.testkit.DnsServers;
 import org.haarbiter.dns.testkit.KnotServers;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 
+@Tag("components")
 class Rfc2136KnotIT extends Rfc2136ServersContract {
 
     @TempDir

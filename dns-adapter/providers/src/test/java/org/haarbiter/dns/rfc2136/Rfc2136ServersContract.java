@@ -20,13 +20,11 @@ import org.haarbiter.dns.VerificationResult.State;
 import org.haarbiter.dns.testkit.DnsServers;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** The provider contract on a real primary and secondary, plus key, clock and server failures. */
-@Tag("servers")
 abstract class Rfc2136ServersContract extends DnsProviderContract {
 
     enum Misconfiguration {

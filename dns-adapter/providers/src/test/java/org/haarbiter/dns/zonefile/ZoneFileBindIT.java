@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests a BIND primary that includes the managed file (see {@code docs/how-to/dns.md}), and its secondary. */
-@Tag("servers")
+@Tag("components")
 class ZoneFileBindIT {
 
     private static final Duration TIMEOUT = Duration.ofSeconds(10);

@@ -18,7 +18,7 @@ import org.xbill.DNS.Section;
 import org.xbill.DNS.Type;
 
 /** A real BIND and a real Knot as secondaries of the embedded server. */
-@Tag("servers")
+@Tag("components")
 @Tag("gate")
 class AuthoritativeServerIT {
 

@@ -17,10 +17,12 @@ import org.haarbiter.testkit.cluster.Checkout;
 import org.haarbiter.testkit.cluster.ComposeStack;
 import org.haarbiter.testkit.cluster.TestClusterSpec.Engine;
 import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** MySQL with sidecar agents, and the Compose tutorial. */
+@Tag("containers")
 class MysqlContainersIT extends SidecarContract {
     @RegisterExtension
     static final SharedResources RESOURCES = new SharedResources("mysql-containers");

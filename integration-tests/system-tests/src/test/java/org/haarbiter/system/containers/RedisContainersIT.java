@@ -14,12 +14,14 @@ import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.cluster.ContainerFailover.ContainerFault;
 import org.haarbiter.testkit.cluster.TestClusterSpec.Engine;
 import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** Redis with sidecar agents. A Redis primary needs no replica to acknowledge a write, so these tests also cover the watchdog. */
+@Tag("containers")
 class RedisContainersIT extends SidecarContract {
     @RegisterExtension
     static final SharedResources RESOURCES = new SharedResources("redis-containers");

@@ -21,7 +21,6 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestMethodOrder;
@@ -29,8 +28,6 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** What a group of {@code compose.yaml} must survive with every engine. The tests of a class share one stack. */
-@Tag("servers")
-@Tag("containers")
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 abstract class SidecarContract {
@@ -52,7 +49,7 @@ abstract class SidecarContract {
         assumeTrue(
                 environment.containsKey("HA_IMAGE_PREFIX") && !environment.containsKey("HA_NO_CONTAINERS"),
                 "needs a container engine: "
-                        + environment.getOrDefault("HA_NO_CONTAINERS", "run scripts/test.sh --containers"));
+                        + environment.getOrDefault("HA_NO_CONTAINERS", "run scripts/test.sh --suite containers"));
         if (stack == null) {
             stack = resources.add(ComposeStack.start(resources.workDir(), engine));
         }

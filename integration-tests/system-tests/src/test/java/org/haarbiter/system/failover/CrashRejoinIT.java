@@ -9,22 +9,47 @@ import org.haarbiter.testkit.cluster.CrashRejoinScenario;
 import org.haarbiter.testkit.cluster.CrashRejoinScenario.Outcome;
 import org.haarbiter.testkit.cluster.CrashRejoinScenario.Result;
 import org.haarbiter.testkit.cluster.CrashRejoinScenario.Variant;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The scenario compares the members' data after each crash. */
-@Tag("servers")
+@Tag("rebuilds")
 class CrashRejoinIT {
+    @TempDir(cleanup = CleanupMode.ON_SUCCESS)
+    private Path workDir = Path.of("");
+
+    @BeforeEach
+    void printWorkDir() {
+        System.out.println("logs are kept in " + workDir + " if this fails");
+    }
+
+    /** The load is random, and a few of its crashes need a rebuild: see "crash-rejoin" in docs/explanation/benchmarks.md. */
     @Test
-    void preparedTailIsRemovedAndCommittedTailIsRebuilt(@TempDir Path workDir) throws Exception {
+    @Tag("gate")
+    void crashedPrimaryRejoinsWithoutCopy() throws Exception {
+        try (CrashRejoinScenario scenario = new CrashRejoinScenario(workDir, ServerBinaries.mysql(), 1)) {
+            Result result;
+            int crashes = 0;
+            do {
+                result = scenario.crash(Variant.WAITING_COMMITS);
+                System.out.println(result);
+            } while (result.outcome() != Outcome.TRUNCATED && ++crashes < 6);
+            assertThat(result.outcome()).isEqualTo(Outcome.TRUNCATED);
+        }
+    }
+
+    @Test
+    void preparedTailIsRemovedAndCommittedTailIsRebuilt() throws Exception {
         try (CrashRejoinScenario scenario = new CrashRejoinScenario(workDir, ServerBinaries.mysql(), 1)) {
             Result prepared = scenario.crash(Variant.REBOOT);
             // Sometimes a replica has received all waiting transactions.
             for (int retry = 0; retry < 5 && prepared.outcome() == Outcome.UNCHANGED; retry++) {
                 prepared = scenario.crash(Variant.REBOOT);
             }
-            assertThat(prepared.outcome()).isEqualTo(Outcome.TRUNCATED);
+            assertThat(prepared.outcome()).as("%s", prepared).isEqualTo(Outcome.TRUNCATED);
             assertThat(prepared.evidence()).contains("saved in " + prepared.savedTail());
             assertThat(decode(prepared.savedTail())).contains("GTID_NEXT");
 

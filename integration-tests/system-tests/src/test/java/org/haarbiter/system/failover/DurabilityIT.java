@@ -26,7 +26,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** Tests a group's durability guarantee on real servers when replicas fail or an operator changes server settings. */
-@Tag("servers")
+@Tag("failover")
 class DurabilityIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final int MEMBERS = 3;
@@ -40,7 +40,7 @@ class DurabilityIT {
         Path workDir = WorkDirectories.create("ha-arbiter-durability-");
         System.out.println(engine + ": logs are kept in " + workDir + " if this fails");
         TestClusterSpec spec = new TestClusterSpec(
-                engine, MEMBERS, workDir, false, 3, "normal", "lossless", "sync-replica-timeout-millis: 2000\n");
+                engine, MEMBERS, workDir, false, 1, "normal", "lossless", "sync-replica-timeout-millis: 2000\n");
         try (TestCluster cluster = TestCluster.open(spec)) {
             cluster.recover(TIMEOUT);
             verifyUnmanagedSemiSyncReplicaIsReported(cluster, engine);
@@ -56,7 +56,7 @@ class DurabilityIT {
         Path workDir = WorkDirectories.create("ha-arbiter-relay-log-");
         System.out.println("logs are kept in " + workDir + " if this fails");
         TestClusterSpec spec =
-                new TestClusterSpec(TestClusterSpec.Engine.MYSQL, MEMBERS, workDir, false, 3, "normal", "lossless", "");
+                new TestClusterSpec(TestClusterSpec.Engine.MYSQL, MEMBERS, workDir, false, 1, "normal", "lossless", "");
         try (TestCluster cluster = TestCluster.open(spec)) {
             cluster.recover(TIMEOUT);
             SqlServer primary = cluster.awaitSteady(TIMEOUT);

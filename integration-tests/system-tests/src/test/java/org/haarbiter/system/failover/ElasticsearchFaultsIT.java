@@ -37,7 +37,7 @@ import org.junit.jupiter.api.Test;
  * Injects node, cluster, disk, shard and site failures into two Elasticsearch clusters in two sites. The tests share
  * the clusters, which are slow to start. Each node has its own network namespace, which needs root.
  */
-@Tag("servers")
+@Tag("faults")
 class ElasticsearchFaultsIT {
     private static final Duration TIMEOUT = Duration.ofMinutes(2);
     private static final int WRITES = 100;

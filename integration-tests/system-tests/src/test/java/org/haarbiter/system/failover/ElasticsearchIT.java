@@ -30,7 +30,7 @@ import org.junit.jupiter.api.Test;
  * Two real Elasticsearch clusters: a writable primary and a backup fed by a message stream. Each cluster handles its
  * own node failures. After the loss of the whole primary, or a switchover, the backup takes over without losing writes.
  */
-@Tag("servers")
+@Tag("faults")
 class ElasticsearchIT {
     private static final Duration TIMEOUT = Duration.ofMinutes(2);
     private static final int WRITES = 100;
@@ -49,6 +49,7 @@ class ElasticsearchIT {
         System.out.println("ELASTICSEARCH: logs are kept in " + workDir + " if this fails");
         try (TestCluster cluster =
                 TestCluster.open(TestClusterSpec.of(TestClusterSpec.Engine.ELASTICSEARCH, workDir, false)
+                        .withOneMaster()
                         .withProfile(PROFILE)
                         .withMembers(MEMBERS))) {
             awaitRecovered(cluster);

@@ -30,7 +30,7 @@ import org.junit.jupiter.params.provider.CsvSource;
  * lost, there was no split brain, DNS resolves to the new primary, and the audit log has the switch. Partitions need
  * root. {@link IntegrationsIT} covers killing MariaDB.
  */
-@Tag("servers")
+@Tag("failover")
 class FailoverIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
@@ -81,7 +81,8 @@ class FailoverIT {
         Path workDir = workDirectory();
         try (TestCluster cluster =
                 TestCluster.open(TestClusterSpec.of(TestClusterSpec.Engine.ELASTICSEARCH, workDir, false)
-                        .withNodes(1))) {
+                        .withNodes(1)
+                        .withOneMaster())) {
             SwitchView switchView = recordedSwitch(
                     cluster,
                     replacePrimary(cluster, Fault.KILL, cluster.servers().dataClient(), 1));
@@ -100,8 +101,9 @@ class FailoverIT {
             RootPrivileges.assumeNetworkNamespaces();
         }
         Path workDir = workDirectory();
-        try (TestCluster cluster = TestCluster.open(
-                TestClusterSpec.of(engine, workDir, separateHosts).withProfile(TestClusterSpec.LONG_LEASE_PROFILE))) {
+        try (TestCluster cluster = TestCluster.open(TestClusterSpec.of(engine, workDir, separateHosts)
+                .withOneMaster()
+                .withProfile(TestClusterSpec.LONG_LEASE_PROFILE))) {
             verifyLosslessFailover(
                     cluster, replacePrimary(cluster, fault, cluster.servers().dataClient(), 1));
         }
@@ -113,6 +115,7 @@ class FailoverIT {
         Path workDir = workDirectory();
         try (TestCluster cluster = TestCluster.open(TestClusterSpec.of(TestClusterSpec.Engine.MARIADB, workDir, false)
                 .withMembers(2)
+                .withOneMaster()
                 .withProfile(DEFAULT_PROFILE))) {
             String primary = cluster.awaitPrimary(TIMEOUT).name();
             cluster.database(primary).kill9();

@@ -24,7 +24,7 @@ import org.junit.jupiter.params.provider.CsvSource;
  * partitions, and a frozen agent. Needs root for its network namespaces. {@link FailoverIT} covers the full partition
  * of a MariaDB primary.
  */
-@Tag("servers")
+@Tag("faults")
 class FaultsIT {
     private static final Duration TIMEOUT = Duration.ofMinutes(2);
 

@@ -39,7 +39,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  * Kills and freezes masters and breaks their disks while a real group accepts writes. Master failures must never cause
  * a switch or prevent a necessary one. The tests share one cluster; the last two need root to mount a small tmpfs.
  */
-@Tag("servers")
+@Tag("masters")
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class MastersIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);

@@ -16,7 +16,7 @@ import org.junit.jupiter.api.io.TempDir;
 import picocli.CommandLine;
 
 /** The benchmark sees a real split brain, so its zeros mean something. */
-@Tag("servers")
+@Tag("benchmarks")
 class PeersBenchIT {
     @Test
     void partitionUnderSentinelShowsLostWritesAndTwoWriters(@TempDir Path directory) throws IOException {

@@ -23,7 +23,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 import redis.clients.jedis.Jedis;
 
 /** A preferred replica that is missing acknowledged writes fetches them from the other replica, and takes over. */
-@Tag("servers")
+@Tag("failover")
 class PreferredReplicaIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(90);
     private static final int CLIENT_TIMEOUT_MILLIS = 30_000;
@@ -33,8 +33,10 @@ class PreferredReplicaIT {
     void preferredReplicaCatchesUpAndTakesOver(TestClusterSpec.Engine engine) throws Exception {
         Path workDir = WorkDirectories.create("ha-arbiter-it-");
         System.out.println("logs are kept in " + workDir + " if this fails");
-        try (TestCluster cluster = TestCluster.open(
-                TestClusterSpec.of(engine, workDir, false).withMembers(3).withProfile("normal"))) {
+        try (TestCluster cluster = TestCluster.open(TestClusterSpec.of(engine, workDir, false)
+                .withOneMaster()
+                .withMembers(3)
+                .withProfile("normal"))) {
             DataClient client =
                     engine == TestClusterSpec.Engine.REDIS ? DataClient.redisWithWait(1, 20_000) : DataClient.jdbc();
             DatabaseServer primary = cluster.awaitPrimary(TIMEOUT);

@@ -24,7 +24,7 @@ import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** A real Redis Cluster of three shards, with a master, agents, hactl, JedisCluster and Lettuce. Each test continues from the last. */
-@Tag("servers")
+@Tag("failover")
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class RedisClusterIT {
     private static final Duration TIMEOUT = Duration.ofMinutes(2);

@@ -27,7 +27,7 @@ import redis.clients.jedis.Jedis;
 import redis.clients.jedis.exceptions.JedisException;
 
 /** A real Redis Cluster with leases, with each node and its agent in a network namespace, and a client on each node's host. */
-@Tag("servers")
+@Tag("failover")
 class RedisClusterLeasesIT {
     private static final Duration TIMEOUT = Duration.ofMinutes(2);
     private static final int NODE_TIMEOUT_MILLIS = 3_000;

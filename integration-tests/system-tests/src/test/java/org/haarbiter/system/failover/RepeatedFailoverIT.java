@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests the failover cooldown, and an operator clearing it, on real servers. */
-@Tag("servers")
+@Tag("failover")
 class RepeatedFailoverIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final int MEMBERS = 4;
@@ -30,7 +30,7 @@ class RepeatedFailoverIT {
                 MEMBERS,
                 workDir,
                 false,
-                3,
+                1,
                 TestClusterSpec.LONG_LEASE_PROFILE,
                 "lossless",
                 "failover-cooldown: {initial-millis: 600000}\n");

@@ -47,7 +47,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  * Tests embedded DNS (with a BIND secondary), HAProxy, Prometheus and Alertmanager against a MariaDB group during a
  * failover and a quorum loss. The tests share the cluster and run in order.
  */
-@Tag("servers")
+@Tag("routing")
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class IntegrationsIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);

@@ -8,7 +8,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The files in conf/prometheus pass their tools' checks. {@link IntegrationsIT} runs them against a cluster. */
-@Tag("servers")
+@Tag("operations")
 @Tag("gate")
 class PrometheusIT {
     @Test

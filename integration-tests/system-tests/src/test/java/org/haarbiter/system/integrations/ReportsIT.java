@@ -42,7 +42,7 @@ import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Three masters report on a MariaDB group to a real SMTP server and a webhook. Each test continues the previous one. */
-@Tag("servers")
+@Tag("operations")
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class ReportsIT {
     private static final Duration TIMEOUT = Duration.ofMinutes(3);

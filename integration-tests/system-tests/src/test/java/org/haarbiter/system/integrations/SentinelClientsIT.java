@@ -32,7 +32,7 @@ import redis.clients.jedis.JedisPubSub;
 import redis.clients.jedis.exceptions.JedisException;
 
 /** Unmodified Redis Sentinel clients find the primary through the masters, and follow a failover and a switchover. */
-@Tag("servers")
+@Tag("routing")
 class SentinelClientsIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final long PAUSE_MILLIS = 5;

@@ -23,7 +23,7 @@ import redis.clients.jedis.args.ClientType;
 import redis.clients.jedis.params.ClientKillParams;
 
 /** A Redis replica and its primary get new addresses while they run, and an operator confirms them. */
-@Tag("servers")
+@Tag("routing")
 class AddressChangeIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final String GROUP = TestCluster.GROUP;

@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The scenario of {@code scripts/bench.sh site --return}, with one group of each engine. */
-@Tag("servers")
+@Tag("rebuilds")
 class AutomaticRebuildIT {
     @Test
     void groupsRegainFullRedundancyWhenLostSiteReturns() throws Exception {

@@ -32,7 +32,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Invalid input and environment failures each produce a message with a remedy. */
-@Tag("servers")
+@Tag("masters")
 class BadInputIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
 

@@ -25,7 +25,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Undoes changes and freezes them with hactl, on a MariaDB group under load with three masters and BIND. */
-@Tag("servers")
+@Tag("operations")
 class ChangesIT {
     private static final Duration TIMEOUT = Duration.ofMinutes(2);
     private static final String GROUP = TestCluster.GROUP;

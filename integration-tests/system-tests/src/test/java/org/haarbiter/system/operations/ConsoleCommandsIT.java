@@ -42,7 +42,7 @@ import org.openqa.selenium.Keys;
  * Runs every console command in a real browser, as viewer, operator and admin. The masters are processes with TLS and
  * tokens behind one host name. The agents are real, and their servers are in memory.
  */
-@Tag("servers")
+@Tag("operations")
 class ConsoleCommandsIT {
     private static final String HOST_NAME = "console.test";
     private static final String ADDRESS = "https://" + HOST_NAME + ":" + LoopbackMasters.ADMIN_PORT;

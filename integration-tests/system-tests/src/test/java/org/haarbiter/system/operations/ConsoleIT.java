@@ -25,7 +25,7 @@ import org.junit.jupiter.api.Test;
 import org.openqa.selenium.By;
 
 /** Follows a real group in a real browser through a failover, the loss of the leader, and the loss of all masters. */
-@Tag("servers")
+@Tag("operations")
 class ConsoleIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final int MEMBERS = 3;

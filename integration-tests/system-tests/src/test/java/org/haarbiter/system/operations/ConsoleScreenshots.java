@@ -15,14 +15,12 @@ import org.haarbiter.testkit.cluster.Distribution;
 import org.haarbiter.testkit.cluster.FakeFleet;
 import org.haarbiter.testkit.cluster.LoopbackMasters;
 import org.haarbiter.testkit.cluster.WorkDirectories;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * Takes screenshots of every view with 0, 1, 60 and 1,000 groups, before and after a site loss, and measures the fleet
  * view's paint time. Review the images manually; docs/contributing/development.md has the command.
  */
-@Tag("servers")
 class ConsoleScreenshots {
     private static final Path OUTPUT_DIR = Path.of("target", "console");
     private static final String CONSOLE =

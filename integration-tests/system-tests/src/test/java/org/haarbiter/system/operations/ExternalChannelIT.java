@@ -30,7 +30,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** A group's primary replicates from another cluster, to which a client writes throughout. */
-@Tag("servers")
+@Tag("rebuilds")
 class ExternalChannelIT {
     private static final Duration TIMEOUT = Duration.ofMinutes(2);
     private static final int MEMBERS = 3;

@@ -54,7 +54,7 @@ import redis.clients.jedis.exceptions.JedisException;
  * Following a tutorial of docs/tutorials yields a writable group. Statements come from the page and settings from conf/;
  * the test fills in only names, paths and passwords.
  */
-@Tag("servers")
+@Tag("adoption")
 class GettingStartedIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
 

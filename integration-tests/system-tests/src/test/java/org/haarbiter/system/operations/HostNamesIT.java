@@ -54,7 +54,7 @@ import redis.clients.jedis.exceptions.JedisConnectionException;
  * Masters and members have stable host names, and get other IP addresses when they restart, as in a Kubernetes StatefulSet. Each of three
  * database hosts runs a member of a MariaDB group and of a Redis group. Every host has its own hosts file, so its answers can be stale.
  */
-@Tag("servers")
+@Tag("routing")
 class HostNamesIT {
     private static final Duration TIMEOUT = Duration.ofMinutes(2);
     private static final List<String> MASTERS = List.of("m1", "m2", "m3");

@@ -40,7 +40,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 import redis.clients.jedis.Jedis;
 
 /** {@code hactl inspect} on real servers without masters or agents, with the accounts that its guide documents. */
-@Tag("servers")
+@Tag("adoption")
 class InspectIT {
     private static final Duration TIMEOUT = Duration.ofMinutes(3);
 

@@ -39,7 +39,7 @@ import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 
 /** One master grows to three, and loses the first. Masters and hactl are processes; real agents manage in-memory servers. */
-@Tag("servers")
+@Tag("masters")
 class MasterJoinIT {
     private static final Duration TIMEOUT = Duration.ofMinutes(2);
     private static final String NETWORK = "127.46." + Integer.getInteger("fork", 1) + ".";

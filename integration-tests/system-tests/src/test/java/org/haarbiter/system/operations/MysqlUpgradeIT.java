@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Follows docs/how-to/upgrade-mysql.md with a group that starts on MySQL 8.0, with both generations of plugins. */
-@Tag("servers")
+@Tag("rebuilds")
 class MysqlUpgradeIT {
     private static final Duration TIMEOUT = Duration.ofMinutes(8);
     private static final int MEMBERS = 3;

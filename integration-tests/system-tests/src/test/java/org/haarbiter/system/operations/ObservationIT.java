@@ -37,7 +37,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 import redis.clients.jedis.Jedis;
 
 /** Proves from the servers' own logs that the agents of an observed group change nothing, even when its primary fails. */
-@Tag("servers")
+@Tag("adoption")
 class ObservationIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(90);
     private static final Pattern GENERAL_LOG_ENTRY = Pattern.compile("\t *(\\d+) ([A-Z][A-Za-z ]+)\t(.*)");

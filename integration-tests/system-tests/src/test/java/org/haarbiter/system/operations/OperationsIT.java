@@ -53,7 +53,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  * write, and the audit log has its user and reason. A rejected command changes nothing. The tests share the cluster and
  * run in order; {@code EngineContract} covers the engine side of each command.
  */
-@Tag("servers")
+@Tag("operations")
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class OperationsIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);

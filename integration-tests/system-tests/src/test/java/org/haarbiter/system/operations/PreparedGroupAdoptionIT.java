@@ -22,7 +22,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** Adopts and releases groups whose servers an operator has configured to start fenced. */
-@Tag("servers")
+@Tag("adoption")
 class PreparedGroupAdoptionIT {
 
     private static final Duration TIMEOUT = Duration.ofMinutes(2);

@@ -29,7 +29,6 @@ import org.haarbiter.testkit.WriteWorkload;
 import org.haarbiter.testkit.cluster.Checkout;
 import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.openqa.selenium.By;
 import org.openqa.selenium.Keys;
@@ -38,7 +37,6 @@ import org.openqa.selenium.Keys;
  * Takes the screenshots in {@code docs/images} from a fleet of real servers. It runs only on demand; see
  * {@code docs/contributing/development.md}. {@code -Dminutes} sets how much history the charts show.
  */
-@Tag("servers")
 class ReadmeScreenshots {
     private static final List<String> SITES = List.of("frankfurt", "amsterdam", "london");
     private static final String TIMING =

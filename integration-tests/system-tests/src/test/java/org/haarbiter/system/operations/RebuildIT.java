@@ -27,7 +27,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** An old primary returns with an errant transaction and is rebuilt under load. */
-@Tag("servers")
+@Tag("rebuilds")
 class RebuildIT {
     private static final Duration TIMEOUT = Duration.ofMinutes(2);
     private static final int MEMBERS = 3;
@@ -41,6 +41,7 @@ class RebuildIT {
         Path workDir = WorkDirectories.create("ha-arbiter-rebuild-");
         System.out.println(engine + ": logs are kept in " + workDir + " if this fails");
         try (TestCluster cluster = TestCluster.open(TestClusterSpec.of(engine, workDir, false)
+                .withOneMaster()
                 .withMembers(MEMBERS)
                 .withProfile(TestClusterSpec.LONG_LEASE_PROFILE))) {
             cluster.recover(TIMEOUT);
@@ -147,6 +148,7 @@ class RebuildIT {
         Path workDir = WorkDirectories.create("ha-arbiter-reset-");
         System.out.println(engine + ": logs are kept in " + workDir + " if this fails");
         try (TestCluster cluster = TestCluster.open(TestClusterSpec.of(engine, workDir, false)
+                .withOneMaster()
                 .withMembers(MEMBERS)
                 .withProfile(TestClusterSpec.LONG_LEASE_PROFILE))) {
             cluster.recover(TIMEOUT);

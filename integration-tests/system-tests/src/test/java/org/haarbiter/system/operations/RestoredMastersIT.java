@@ -25,7 +25,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Restores a master's log to an earlier state, while real servers and BIND know later epochs. */
-@Tag("servers")
+@Tag("masters")
 class RestoredMastersIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(90);
     private static final int MEMBERS = 3;

@@ -39,7 +39,7 @@ import org.junit.jupiter.api.Test;
  * A first installation with scripts/make-certs.sh: real masters, agents and hactl, with every connection authenticated
  * and encrypted.
  */
-@Tag("servers")
+@Tag("masters")
 @Tag("gate")
 class SecurityIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);

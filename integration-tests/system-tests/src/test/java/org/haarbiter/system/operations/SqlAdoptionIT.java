@@ -51,7 +51,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Adopts and releases running groups that have their vendors' default settings, while a client writes. */
-@Tag("servers")
+@Tag("adoption")
 class SqlAdoptionIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(90);
 

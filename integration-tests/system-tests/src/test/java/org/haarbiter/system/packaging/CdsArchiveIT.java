@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Installing the master package starts three temporary masters as the user who can read the real master's key. */
-@Tag("servers")
+@Tag("packages")
 class CdsArchiveIT {
     private static final Pattern ADMIN_PORT = Pattern.compile("admin: \"127.0.0.1:([0-9]+)\"");
 

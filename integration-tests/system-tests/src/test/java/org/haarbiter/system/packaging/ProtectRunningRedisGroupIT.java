@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Executes the tutorial "Protect a running Redis group under Sentinel" with the Debian packages, while a client writes. */
-@Tag("servers")
+@Tag("tutorials")
 class ProtectRunningRedisGroupIT {
     private static final long MAX_GAP_MILLIS = 1_000;
     private static final String REDIS = "REDISCLI_AUTH=" + TutorialRedisClientMain.PASSWORD + " redis-cli ";

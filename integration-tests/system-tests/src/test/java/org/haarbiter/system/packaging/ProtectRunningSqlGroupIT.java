@@ -22,17 +22,20 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Executes the tutorial "Protect a running MariaDB group" with the Debian packages, while a client writes. */
-@Tag("servers")
+@Tag("tutorials")
 class ProtectRunningSqlGroupIT {
     private static final String FIXTURE = "running-sql-group.sh";
     private static final String JOIN = "ha-agent join 10.0.1.23:7501 --token ";
-    private static final long MAX_GAP_MILLIS = 1_000;
+
+    /** The gate raises it, because it must pass on a machine of any speed. */
+    private static final long MAX_GAP_MILLIS = Long.getLong("tutorial.max-gap-millis", 1_000);
 
     /** These variables are replication positions, not settings. */
     private static final String POSITIONS =
             "'gtid_binlog_pos', 'gtid_binlog_state', 'gtid_current_pos', 'gtid_slave_pos', 'gtid_executed', 'gtid_purged', 'gtid_owned'";
 
     @Test
+    @Tag("gate")
     void mariadb() throws Exception {
         execute("mariadb");
     }

@@ -33,7 +33,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.FieldSource;
 
 /** Tests the RPMs and SBOMs that {@code mvn -Ppackages package} builds, and the architectures of all packages. */
-@Tag("servers")
+@Tag("packages")
 class ReleasePackagesIT {
     static final List<String> MODULES = List.of("ha-master", "ha-agent", "ha-cli", "member-workload");
 

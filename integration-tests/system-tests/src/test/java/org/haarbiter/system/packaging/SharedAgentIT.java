@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** One agent process, under the unit in conf/systemd, manages several real servers. */
-@Tag("servers")
+@Tag("packages")
 class SharedAgentIT {
     private static final Duration TIMEOUT = Duration.ofMinutes(2);
     private static final int MEMBERS = TestCluster.EXTRA_GROUP_MEMBERS;

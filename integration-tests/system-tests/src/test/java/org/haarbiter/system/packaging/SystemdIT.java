@@ -25,7 +25,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The agent under its systemd unit: a restart fails no write, and a killed or hung agent has its server fenced within the lease. */
-@Tag("servers")
+@Tag("packages")
 class SystemdIT {
     private static final int LEASE_MILLIS = 10_000;
     private static final long TIMEOUT_NANOS = 60_000_000_000L;
@@ -147,7 +147,7 @@ class SystemdIT {
                 MEMBERS,
                 workDir,
                 false,
-                3,
+                1,
                 TestClusterSpec.LONG_LEASE_PROFILE,
                 "available",
                 "");

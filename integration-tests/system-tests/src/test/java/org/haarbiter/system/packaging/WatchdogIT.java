@@ -26,7 +26,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** {@code ha-agent watchdog} beside the agent of a real server. Failover is paused, so that the primary stays the same. */
-@Tag("servers")
+@Tag("packages")
 class WatchdogIT {
     private static final Duration TIMEOUT = Duration.ofMinutes(2);
 

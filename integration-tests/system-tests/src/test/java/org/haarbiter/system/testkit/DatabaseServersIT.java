@@ -29,7 +29,7 @@ import redis.clients.jedis.Jedis;
 import redis.clients.jedis.exceptions.JedisConnectionException;
 import redis.clients.jedis.exceptions.JedisDataException;
 
-@Tag("servers")
+@Tag("components")
 class DatabaseServersIT {
 
     private static final Duration TIMEOUT = Duration.ofSeconds(60);

@@ -29,7 +29,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-@Tag("servers")
+@Tag("components")
 class VirtualNetworkIT {
 
     private static final int PORT = 24_700;
