@@ -57,11 +57,10 @@ stand_in() {
   export "$1=$image"
 }
 
-# prepare_containers: provides an engine and all images, and stops the engine when the script exits. Without an engine it only sets
+# prepare_containers: provides an engine and all images; the caller runs stop_containers at its exit. Without an engine it only sets
 # HA_NO_CONTAINERS, which the tests report as the reason for their skip.
 prepare_containers() {
   "$home/scripts/install-servers.sh" containers
-  trap stop_containers EXIT
   start_engine || return 0
   remove_test_containers
   if ! docker compose version >/dev/null 2>&1; then

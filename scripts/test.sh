@@ -1,99 +1,231 @@
 #!/usr/bin/env bash
-# Runs the gate, or with --full every test; docs/contributing/development.md describes the tiers. Installs the servers that the tier
-# needs, stops whatever it starts, and can be run again.
+# Runs the gate, some suites, or every test; docs/contributing/development.md describes the tiers. Installs the servers that they need,
+# stops whatever it starts, and can be run again.
 set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/prepare.sh"
 . "$home/scripts/containers.sh"
 
 usage() {
   cat <<'EOF'
-usage: scripts/test.sh [--containers | --full]
+usage: scripts/test.sh [--full | --suite NAME...] [--resume] [--jobs N]
+       scripts/test.sh --list [--json]
 
-  (no option)  The gate, at most 15 minutes on two cores: unit tests, scenarios, 200 simulator seeds, and on real servers
-               the engine contract and a failover of MySQL, MariaDB, Redis and Elasticsearch.
-               Installs these servers, BIND, Knot and Prometheus if they are missing.
-  --containers Only the tests of the images and compose.yaml, about 10 minutes. Uses the running Docker engine, or as root starts
-               one. Needs no registry; variables such as HA_MYSQL_IMAGE select other images (docs/contributing/development.md).
-  --full       Every test, 2 to 3 hours: also Error Prone, 2,000 seeds, mutants, packages, containers, the browser and the documentation site.
-               Also installs Valkey, the newest Redis, RocketMQ, PowerDNS, HAProxy, Chromium, systemd-nspawn and Sentinel clients.
+  (no option)   The gate, at most 15 minutes on two cores: unit tests, scenarios, 200 simulator seeds, and on real servers the
+                engine contract, a failover of each engine, a join, an adoption and release, a rebuild and a crash rejoin.
+  --suite NAME  One suite, at most 15 minutes after the build. May be repeated.
+  --full        All suites. Every test belongs to exactly one.
+  --resume      Skip the suites that have passed on the same files. Their results are part of the report.
+  --jobs N      Run up to N suites at once, in separate network namespaces (default: 2 as root, otherwise 1).
+  --list        List the suites; with --json, as an array of their names.
 
-Tests that partition the network or mount a file system need root with CAP_SYS_ADMIN. Otherwise they are listed as skipped.
-Maven's complete output goes to target/test.log. The exit code is 0 if every class of the tier ran, no test failed,
+Missing servers are installed. Tests that partition the network or mount a file system need root with CAP_SYS_ADMIN, and are otherwise
+listed as skipped. Maven's output and the reports are in target/tests. The exit code is 0 if every selected class ran, no test failed,
 and every skip was expected.
 EOF
 }
 
-tier=gate
-for option in "$@"; do
-  case $option in
-    --containers | --full) tier=${option#--} ;;
+all_suites=()
+declare -A description sharing
+while read -r name mode text; do
+  all_suites+=("$name")
+  description[$name]=$text sharing[$name]=$mode
+done < <(grep '^[a-z]' "$home/scripts/suites.txt")
+
+case $* in
+  --list)
+    for name in "${all_suites[@]}"; do printf '%-14s%s\n' "$name" "${description[$name]}"; done
+    exit 0
+    ;;
+  '--list --json')
+    printf -v names '"%s",' "${all_suites[@]}"
+    echo "[${names%,}]"
+    exit 0
+    ;;
+esac
+
+# contains WORD WORD...
+contains() { [[ " ${*:2} " == *" $1 "* ]]; }
+
+selection=() resume=false jobs=
+while [ $# -gt 0 ]; do
+  case $1 in
+    --full) selection=("${all_suites[@]}") ;;
+    --suite)
+      [[ ${2:-} =~ ^[a-z-]+$ ]] && contains "$2" "${all_suites[@]}" || die "--suite must be one of ${all_suites[*]}; got '${2:-}'"
+      contains "$2" "${selection[@]}" || selection+=("$2")
+      shift
+      ;;
+    --resume) resume=true ;;
+    --jobs)
+      [[ ${2:-} =~ ^[1-8]$ ]] || die "--jobs must be 1 to 8, got '${2:-}'"
+      jobs=$2
+      shift
+      ;;
     -h | --help)
       usage
       exit 0
       ;;
-    *) die "unknown option '$option' (expected --containers, --full, --help or no option)" ;;
+    *) die "unexpected option '$1' (see --help)" ;;
   esac
+  shift
 done
+! $resume || [ "${#selection[@]}" -gt 0 ] || die "--resume needs --full or --suite"
+if [ "$(id -u)" = 0 ] && unshare --net --mount true 2>/dev/null; then
+  jobs=${jobs:-2}
+else
+  [ "${jobs:=1}" = 1 ] || die "--jobs $jobs needs root with CAP_SYS_ADMIN, because the suites use the same ports"
+fi
 
-# Reads Maven's output and prints one line for each test class that has finished.
+cd "$home"
+lock_build
+output=target/tests
+mkdir -p "$output"
+
+# A digest of the checkout's files and their modes. It includes the user, who determines which tests are skipped.
+tree_digest() {
+  {
+    id -u
+    find . \( -name target -o -name .git -o -name .idea \) -prune -o -type f -printf '%m %p\n'
+    find . \( -name target -o -name .git -o -name .idea \) -prune -o -type f -exec sha256sum {} +
+  } | LC_ALL=C sort | sha256sum
+}
+
+# progress JOB: reads Maven's output and prints one line for each test class that has finished.
 progress() {
-  local line result
+  local line result elapsed
   local finished='Tests run: ([0-9]+), Failures: ([0-9]+), Errors: ([0-9]+), Skipped: ([0-9]+), Time elapsed: ([0-9.]+) s.* -- in .*\.([^.]+)$'
   { grep --line-buffered --text -F 'Tests run: ' || true; } | while IFS= read -r line; do
     [[ $line =~ $finished ]] || continue
-    result=ok
+    result=ok elapsed=$((EPOCHSECONDS - started))
     [ $((BASH_REMATCH[2] + BASH_REMATCH[3])) -eq 0 ] || result=FAILED
-    LC_ALL=C printf '%02d:%02d  %-6s %6.1f s  %s (%d run, %d skipped)\n' $((SECONDS / 60)) $((SECONDS % 60)) "$result" \
-      "${BASH_REMATCH[5]}" "${BASH_REMATCH[6]}" $((BASH_REMATCH[1] - BASH_REMATCH[4])) "${BASH_REMATCH[4]}"
+    LC_ALL=C printf '%02d:%02d  %-6s %6.1f s  %s: %s (%d run, %d skipped)\n' $((elapsed / 60)) $((elapsed % 60)) "$result" \
+      "${BASH_REMATCH[5]}" "$1" "${BASH_REMATCH[6]}" $((BASH_REMATCH[1] - BASH_REMATCH[4])) "${BASH_REMATCH[4]}"
   done
 }
 
-need_build_tools
-cd "$home"
-say "installing missing servers"
-if [ "$tier" = full ]; then
-  scripts/install-servers.sh
-  prepare_containers
-  options=(-Ppackages,thorough)
-  # Maven would not recompile classes that are up to date, so Error Prone would not see them.
-  rm -rf ./{*,*/*}/target/{classes,test-classes}
-elif [ "$tier" = containers ]; then
-  prepare_containers
-  options=(-Dit.groups=containers -Dtest=NoUnitTests -Dsurefire.failIfNoSpecifiedTests=false)
-else
-  scripts/install-servers.sh mysql mariadb redis elasticsearch bind knot prometheus
-  options=('-Dit.groups=gate & !full-only')
-fi
-if [ "$(nproc)" -ge 4 ] && [ "$(id -u)" = 0 ] && unshare --net --mount true 2>/dev/null; then
-  # Tests on real servers mostly wait: two classes at once, each in its own network namespace. On two cores they delay each other so much that healthy servers look dead.
-  options+=(-Dit.forks=2 "-Dit.java=$home/integration-tests/system-tests/src/test/netns-jvm/bin/java")
-fi
+# run_job JOB: runs a suite, or a part of the gate. Each line of its file "errors" fails the report.
+run_job() {
+  local job=$1 directory=$output/$1 arguments=(failsafe:integration-test) gate='gate & !full-only' result=FAILED
+  case $job in
+    gate/unit) arguments=(surefire:test spotless:check) ;;
+    gate/engines) arguments+=("-Dgroups=$gate & engines" -Pparallel-classes) ;;
+    gate/system) arguments+=("-Dgroups=$gate & !engines" -Dtutorial.max-gap-millis=10000) ;;
+    unit) arguments=(-Pthorough surefire:test spotless:check) ;;
+    engines) arguments+=(-Dgroups=engines -Pparallel-classes) ;;
+    *) arguments+=("-Dgroups=$job") ;;
+  esac
+  # Only the host's network namespace has Docker's bridges, and the process events with which agents detect an exit.
+  [ "$limit" = 1 ] || contains "$job" containers failover gate/system ||
+    arguments+=("-Dit.java=$home/integration-tests/system-tests/src/test/netns-jvm/bin/java")
+  {
+    # Maven continues after a failed test, and the report decides the exit code.
+    if ! maven_tests "$job" --fail-at-end -Dmaven.test.failure.ignore=true "${arguments[@]}" 2>&1 | tee "$directory/maven.log" | progress "$job"; then
+      grep --text -m 1 -A 40 'BUILD FAILURE' "$directory/maven.log" || tail -n 40 "$directory/maven.log"
+      echo "Maven failed, so some tests may not have run: see $directory/maven.log." >&3
+    fi
+    [ "$job" != unit ] || scripts/build-docs.sh >"$directory/docs.log" 2>&1 ||
+      echo "The documentation has dead links, or its site did not build: see $directory/docs.log." >&3
+    run_java testkit org.haarbiter.testkit.cluster.SecretLeakScanner "$directory/reports" ||
+      echo "The search for passwords in $directory/reports failed: see above." >&3
+  } 3>"$directory/errors.new"
+  mv "$directory/errors.new" "$directory/errors"
+  [[ $job != gate/* ]] || return 0
+  if run_java testkit org.haarbiter.report.TestReport "$home" "$job" >"$directory/report.txt"; then
+    result=passed
+    [ "$(tree_digest)" != "$tree" ] || echo "$tree" >"$directory/passed"
+  fi
+  say "suite $job $result in $((SECONDS / 60)) min $((SECONDS % 60)) s"
+}
 
-# Reports of an earlier run must not count. The stamp goes with the libraries, or demo.sh would trust a build that stopped halfway.
-rm -rf ./{*,*/*}/target/{surefire,failsafe}-reports target/.built
-forget_libraries
-mkdir -p target
-log=target/test.log
-errors=()
-SECONDS=0
-if [ "$tier" = full ]; then
-  say "building the documentation site"
-  scripts/build-docs.sh || errors+=("The documentation has dead links, or its site did not build: run scripts/build-docs.sh.")
+running=()
+# await_jobs N: waits until at most N jobs are running.
+await_jobs() {
+  local index
+  while [ "${#running[@]}" -gt "$1" ]; do
+    sleep 0.5
+    for index in "${!running[@]}"; do
+      kill -0 "${running[index]}" 2>/dev/null || unset 'running[index]'
+    done
+  done
+}
+
+# Jobs must get equal shares of the CPUs. Otherwise the masters and agents of one, which have a high priority, would starve the servers of
+# another. So each job is a session (autogroup in sched(7)). With cgroup v1 it is also a control group, which includes its systemd containers.
+cgroups=/sys/fs/cgroup/cpu$(sed -nE 's/^[0-9]+:cpu(,cpuacct)?://p' /proc/self/cgroup)
+start_job() {
+  local limit=$jobs
+  [ "${sharing[$1]:-}" != alone ] || limit=1
+  await_jobs $((limit - 1))
+  (
+    if [ "$limit" -gt 1 ] && [ -w "$cgroups/cpu.shares" ]; then
+      mkdir "$cgroups/ha-arbiter-$$-${1#*/}"
+      echo "$BASHPID" >"$cgroups/ha-arbiter-$$-${1#*/}/cgroup.procs"
+    fi
+    exec setsid bash -c "set -euo pipefail; $(declare -p home output limit started tree); $(declare -f); run_job $1" 9>&-
+  ) &
+  running+=($!)
+  await_jobs $((limit - 1))
+}
+
+clean_up() {
+  local sessions until=$((SECONDS + 30))
+  sessions=$(IFS=, && echo "${running[*]}")
+  if [ -n "$sessions" ] && pkill --session "$sessions"; then
+    # The test JVMs' shutdown hooks stop the servers and remove the network namespaces.
+    while [ "$SECONDS" -lt "$until" ] && pgrep --session "$sessions" >/dev/null; do sleep 0.2; done
+    pkill -KILL --session "$sessions" || true
+  fi
+  [ ! -d "$cgroups" ] || find "$cgroups/" -type d -path "*/ha-arbiter-$$-*" -delete || true
+  ! contains containers "${pending[@]}" || stop_containers
+}
+
+tree=$(tree_digest)
+pending=() needs=() options=()
+if [ "${#selection[@]}" -eq 0 ]; then
+  selection=(gate)
+  pending=(gate/system gate/unit gate/engines)
+  needs=(mysql mariadb redis elasticsearch bind knot prometheus systemd)
+  # The join runs on hosts that install the Debian packages.
+  options=(-Ppackages -Drpm.skip -Dcyclonedx.skip)
+  rm -rf "$output/gate"
+else
+  for name in "${selection[@]}"; do
+    if $resume && [ -e "$output/$name/passed" ] && [ "$(<"$output/$name/passed")" = "$tree" ] &&
+      run_java testkit org.haarbiter.report.TestReport "$home" "$name" >/dev/null 2>&1; then
+      say "suite $name has already passed on these files"
+    else
+      pending+=("$name")
+    fi
+  done
+  ! contains unit "${pending[@]}" || options+=(-Pthorough)
+  [[ ! ${pending[*]} =~ packages|tutorials ]] || options+=(-Ppackages)
 fi
-say "building and running the $tier tier; Maven's output goes to $log"
-# Maven continues after a failed test, and the report decides the exit code.
-if ! mvn -B -ntp --fail-at-end -Dstyle.color=never -DskipITs=false -Dmaven.test.failure.ignore=true "${options[@]}" verify </dev/null 2>&1 |
-  tee "$log" | progress; then
-  say "the build failed:"
-  grep --text -m 1 -A 40 'BUILD FAILURE' "$log" || tail -n 40 "$log"
-  errors+=("The build failed, so some tests may not have run: see $log.")
+for name in "${pending[@]}"; do
+  rm -rf "${output:?}/$name"
+  mkdir -p "$output/$name/reports"
+  echo "$name did not finish." >"$output/$name/errors"
+done
+
+need_build_tools
+if [ "${#pending[@]}" -gt 0 ]; then
+  trap clean_up EXIT
+  say "installing missing servers"
+  scripts/install-servers.sh "${needs[@]}"
+  # A suite's network namespace reaches no package mirror.
+  [[ ${pending[*]} != *benchmarks* ]] || scripts/install-servers.sh faketime dnsperf mha
+  started=$EPOCHSECONDS SECONDS=0
+  say "building; Maven's output goes to $output"
+  # Maven would not recompile classes that are up to date, so the static analysis would miss those of demo.sh and bench.sh.
+  [[ ${pending[*]} != *unit* ]] || rm -rf ./{*,*/*}/target/{classes,test-classes}
+  maven_package "$output/build.log" "${options[@]}"
+  ! contains containers "${pending[@]}" || prepare_containers
+  scripts/archive-classes.sh
+  export HA_PREBUILT=1
+  say "running ${pending[*]}, up to $jobs at a time"
+  for name in "${pending[@]}"; do
+    start_job "$name"
+  done
+  await_jobs 0
+  say "the build and the tests took $((SECONDS / 60)) min $((SECONDS % 60)) s"
 fi
-# The scanner is missing only if the build failed.
-if [ -d integration-tests/testkit/target/lib ]; then
-  say "searching the test reports for passwords"
-  shopt -s nullglob
-  run_java testkit org.haarbiter.testkit.cluster.SecretLeakScanner "$home"/{*,*/*}/target/*-reports ||
-    errors+=("The search for passwords in the test reports failed: see above.")
-fi
-say "the $tier tier took $((SECONDS / 60)) min $((SECONDS % 60)) s"
-"${JAVA_HOME:+$JAVA_HOME/bin/}java" integration-tests/testkit/src/main/java/org/haarbiter/report/TestReport.java "$home" "$tier" "$log" "${errors[@]}"
+run_java testkit org.haarbiter.report.TestReport "$home" "${selection[@]}"

@@ -14,6 +14,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.regex.MatchResult;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -27,11 +28,15 @@ import org.xml.sax.SAXException;
 /**
  * Summarizes a run of {@code scripts/test.sh} from the XML reports of Surefire and Failsafe and from Maven's log: the slowest classes, the
  * skipped tests, the failures and the totals.
- *
- * <p>The script runs this source file directly, so that a build that does not compile gets a report too. It must therefore use the JDK
- * only.
  */
 public final class TestReport {
+    /** The selection of the gate, which has tests of several suites. */
+    private static final String GATE = "gate";
+
+    /** The suite of all classes named {@code *Test}. Every other suite is a tag of classes named {@code *IT}. */
+    private static final String UNIT = "unit";
+
+    private static final Pattern SUITE = Pattern.compile("(?m)^[a-z][a-z-]*");
     private static final int SLOWEST_CLASSES = 15;
     private static final int MESSAGE_LENGTH = 300;
     private static final Pattern STARTED = Pattern.compile("(?m)\\[INFO\\] Running (org\\.haarbiter\\.[\\w.]+)$");
@@ -43,20 +48,13 @@ public final class TestReport {
     private final List<ClassTime> classes = new ArrayList<>();
     private final List<String> skips = new ArrayList<>();
     private final List<String> failures = new ArrayList<>();
-    private final List<String> errors;
+    private final List<String> errors = new ArrayList<>();
     private final Set<String> logDirs = new TreeSet<>();
     private final Set<Prerequisite> missing;
     private int passed;
     private int unexpectedSkips;
 
     private record ClassTime(String name, double seconds) {}
-
-    /** The tiers of {@code scripts/test.sh}. */
-    enum Tier {
-        GATE,
-        CONTAINERS,
-        FULL
-    }
 
     /**
      * A test prerequisite that a machine may lack. A skip is expected only if its reason begins with {@code needs} and
@@ -156,35 +154,40 @@ public final class TestReport {
     /**
      * Reads the reports of a run.
      *
-     * @param home the checkout; every report under {@code MODULE/target} counts, so those of earlier runs must have
-     * been deleted
-     * @param tier determines which test classes must have run
-     * @param log Maven's output
-     * @param errors messages for other errors in the run; any of them fails the run
+     * @param home the checkout
+     * @param selection {@code gate}, or the names of suites. The logs and reports of each are below {@code target/tests/NAME},
+     *     where each line of a file named {@code errors} fails the run
      * @param missing the prerequisites that this machine lacks
      */
-    TestReport(Path home, Tier tier, String log, List<String> errors, Set<Prerequisite> missing) throws IOException {
-        this.errors = new ArrayList<>(errors);
+    TestReport(Path home, List<String> selection, Set<Prerequisite> missing) throws IOException {
+
         this.missing = missing;
+        StringBuilder log = new StringBuilder();
+        for (Path file : outputFiles(home, selection, "maven\\.log")) {
+            log.append(read(file));
+        }
+        for (Path file : outputFiles(home, selection, "errors")) {
+            errors.addAll(read(file).lines().toList());
+        }
         Set<String> unfinished = new TreeSet<>();
         STARTED.matcher(log).results().forEach(started -> unfinished.add(started.group(1)));
-        for (Path file : reports(home)) {
+        for (Path file : outputFiles(home, selection, "TEST-.*\\.xml")) {
             addReport(file, home.relativize(file));
         }
         classes.forEach(finished -> unfinished.remove(finished.name()));
         for (String name : unfinished) {
             failures.add(simpleName(name) + ": the class started but left no report; its JVM crashed or was killed.");
         }
-        Set<String> notRun = expectedClasses(home, tier);
+        Set<String> notRun = expectedClasses(home, selection);
         classes.forEach(finished -> notRun.remove(finished.name()));
         notRun.removeAll(unfinished);
         if (!notRun.isEmpty()) {
-            this.errors.add("Test classes that did not run (a system test needs @Tag(\"servers\")): "
+            errors.add("Test classes that did not run: "
                     + truncate(String.join(
                             ", ", notRun.stream().map(TestReport::simpleName).toList())));
         }
         if (passed + failures.size() + skips.size() == 0) {
-            this.errors.add("No test ran.");
+            errors.add("No test ran.");
         }
         // A test that passes deletes its directory.
         LOG_DIR.matcher(log)
@@ -194,11 +197,10 @@ public final class TestReport {
                 .forEach(logDirs::add);
     }
 
-    /** Takes {@code CHECKOUT gate|containers|full MAVEN_LOG [ERROR]...}, prints the report, and exits with 1 unless the run succeeded. */
+    /** Takes {@code CHECKOUT gate|SUITE...}, prints the report, and exits with 1 unless the run succeeded. */
     public static void main(String[] arguments) throws IOException {
-        if (arguments.length < 3 || !arguments[1].matches("gate|containers|full")) {
-            System.err.println(
-                    "usage: TestReport CHECKOUT gate|containers|full MAVEN_LOG [ERROR]..., got " + List.of(arguments));
+        if (arguments.length < 2) {
+            System.err.println("usage: TestReport CHECKOUT gate|SUITE..., got " + List.of(arguments));
             System.exit(2);
         }
         Set<Prerequisite> missing = new TreeSet<>();
@@ -207,9 +209,8 @@ public final class TestReport {
                 missing.add(prerequisite);
             }
         }
-        List<String> errors = Arrays.asList(arguments).subList(3, arguments.length);
-        Tier tier = Tier.valueOf(arguments[1].toUpperCase(Locale.ROOT));
-        TestReport report = new TestReport(Path.of(arguments[0]), tier, read(Path.of(arguments[2])), errors, missing);
+        TestReport report =
+                new TestReport(Path.of(arguments[0]), Arrays.asList(arguments).subList(1, arguments.length), missing);
         System.out.print(report.text());
         System.exit(report.succeeded() ? 0 : 1);
     }
@@ -251,24 +252,23 @@ public final class TestReport {
         }
     }
 
-    private static List<Path> reports(Path home) throws IOException {
-        var matcher = home.getFileSystem().getPathMatcher("glob:target/{surefire,failsafe}-reports/TEST-*.xml");
-        List<Path> reports = new ArrayList<>();
-        for (Path module : modules(home)) {
-            try (Stream<Path> files = Files.walk(module, 3)) {
-                files.filter(file -> matcher.matches(module.relativize(file)))
+    private static List<Path> outputFiles(Path home, List<String> selection, String namePattern) throws IOException {
+        List<Path> found = new ArrayList<>();
+        for (String name : selection) {
+            try (Stream<Path> files = Files.walk(home.resolve("target/tests").resolve(name))) {
+                files.filter(file -> String.valueOf(file.getFileName()).matches(namePattern))
                         .sorted()
-                        .forEach(reports::add);
+                        .forEach(found::add);
             }
         }
-        return reports;
+        return found;
     }
 
     /**
-     * The qualified names of the tier's test classes, according to their sources. Maven silently omits a class whose tags do not match,
-     * or whose module does not run Failsafe.
+     * The qualified names of the selected test classes, according to their sources, because Maven silently omits a class whose tags do
+     * not match. Records an error for each class, selected or not, that is not in exactly one suite.
      */
-    private static Set<String> expectedClasses(Path home, Tier tier) throws IOException {
+    private Set<String> expectedClasses(Path home, List<String> selection) throws IOException {
         Map<String, String> sources = new TreeMap<>();
         for (Path module : modules(home)) {
             Path root = module.resolve("src/test/java");
@@ -286,16 +286,27 @@ public final class TestReport {
                 }
             }
         }
+        List<String> suites = SUITE.matcher(read(home.resolve("scripts/suites.txt")))
+                .results()
+                .map(MatchResult::group)
+                .toList();
         Set<String> expected = new TreeSet<>();
         sources.forEach((name, source) -> {
             Matcher declaration = CLASS.matcher(source);
             boolean concrete = declaration.find() && declaration.group(1) == null;
-            boolean inTier = switch (tier) {
-                case GATE -> hasTag(name, "gate", sources) && !hasTag(name, "full-only", sources);
-                case CONTAINERS -> hasTag(name, "containers", sources);
-                case FULL -> true;
-            };
-            if (concrete && (name.endsWith("Test") ? tier != Tier.CONTAINERS : name.endsWith("IT") && inTier)) {
+            boolean unitTest = name.endsWith("Test");
+            if (!concrete || !(unitTest || name.endsWith("IT"))) {
+                return;
+            }
+            List<String> own = suites.stream()
+                    .filter(suite -> suite.equals(UNIT) ? unitTest : !unitTest && hasTag(name, suite, sources))
+                    .toList();
+            if (own.size() != 1) {
+                errors.add(simpleName(name) + " must have the @Tag of exactly one suite in scripts/suites.txt, but has "
+                        + own + ".");
+            }
+            boolean inGate = unitTest || (hasTag(name, GATE, sources) && !hasTag(name, "full-only", sources));
+            if (selection.contains(GATE) ? inGate : own.stream().anyMatch(selection::contains)) {
                 expected.add(name);
             }
         });

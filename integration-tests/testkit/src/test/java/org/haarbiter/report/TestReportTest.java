@@ -8,7 +8,6 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Set;
 import org.haarbiter.report.TestReport.Prerequisite;
-import org.haarbiter.report.TestReport.Tier;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -25,12 +24,15 @@ class TestReportTest {
 
     @BeforeEach
     void writeTwoPassingTests() throws IOException {
-        writeReport("surefire", "QuickTest", 0.5, "<testcase name=\"a\"/><testcase name=\"b\"/>");
+        Files.writeString(
+                Files.createDirectory(home.resolve("scripts")).resolve("suites.txt"),
+                "# a comment\nunit a\nengines b\nmember c\n");
+        writeReport("unit", "QuickTest", 0.5, "<testcase name=\"a\"/><testcase name=\"b\"/>");
     }
 
     @Test
-    void countsTestsOfBothPluginsAndListsSlowestClassFirst() throws IOException {
-        writeReport("failsafe", "SlowIT", 61.2, "<testcase name=\"c\"><system-out>text</system-out></testcase>");
+    void countsTestsOfAllSuitesAndListsSlowestClassFirst() throws IOException {
+        writeReport("engines", "SlowIT", 61.2, "<testcase name=\"c\"><system-out>text</system-out></testcase>");
 
         TestReport report = report("[INFO] Running org.haarbiter.SlowIT\n");
 
@@ -47,7 +49,7 @@ class TestReportTest {
 
     @Test
     void listsEveryFailureWithReportAndRetainedLogs() throws IOException {
-        writeReport("failsafe", "BrokenIT", 1, """
+        writeReport("engines", "BrokenIT", 1, """
                 <testcase name="lost"><failure message="&#10;expected: 0&#10; but was: 2" type="AssertionError"/></testcase>
                 <testcase name=""><error type="java.io.IOException"/></testcase>""");
         Path keptDir = Files.createDirectory(home.resolve("kept"));
@@ -60,7 +62,7 @@ class TestReportTest {
                 .contains(
                         "BrokenIT.lost: expected: 0 but was: 2",
                         "BrokenIT: java.io.IOException",
-                        "parent/module/target/failsafe-reports/TEST-BrokenIT.xml",
+                        "target/tests/engines/TEST-BrokenIT.xml",
                         keptDir.toString())
                 .doesNotContain("deleted")
                 .endsWith("\n2 passed, 2 failed, 0 skipped\n");
@@ -68,7 +70,7 @@ class TestReportTest {
 
     @Test
     void skipIsExpectedIfPrerequisiteIsMissing() throws IOException {
-        writeReport("failsafe", "CutIT", 1, NEEDS_ROOT);
+        writeReport("engines", "CutIT", 1, NEEDS_ROOT);
 
         TestReport report = report("", Prerequisite.ROOT);
 
@@ -80,7 +82,7 @@ class TestReportTest {
 
     @Test
     void skipFailsRunIfOnlyAnotherPrerequisiteIsMissing() throws IOException {
-        writeReport("failsafe", "CutIT", 1, NEEDS_ROOT);
+        writeReport("engines", "CutIT", 1, NEEDS_ROOT);
 
         TestReport report = report("", Prerequisite.IPV6);
 
@@ -90,7 +92,7 @@ class TestReportTest {
 
     @Test
     void disabledTestFailsRun() throws IOException {
-        writeReport("surefire", "OffTest", 0, "<testcase name=\"a\"><skipped message=\"flaky\"/></testcase>");
+        writeReport("unit", "OffTest", 0, "<testcase name=\"a\"><skipped message=\"flaky\"/></testcase>");
 
         TestReport report = report("", Prerequisite.values());
 
@@ -100,7 +102,7 @@ class TestReportTest {
 
     @Test
     void classSkippedInBeforeAllFailsRun() throws IOException {
-        writeReport("surefire", "AbortedTest", 0, "");
+        writeReport("unit", "AbortedTest", 0, "");
 
         TestReport report = report("", Prerequisite.values());
 
@@ -118,7 +120,7 @@ class TestReportTest {
 
     @Test
     void truncatedReportFailsRun() throws IOException {
-        writeReport("surefire", "CutOffTest", 0, "<testcase");
+        writeReport("unit", "CutOffTest", 0, "<testcase");
 
         TestReport report = report("");
 
@@ -128,7 +130,9 @@ class TestReportTest {
 
     @Test
     void errorOutsideTestsFailsRun() throws IOException {
-        TestReport report = new TestReport(home, Tier.FULL, "", List.of("The build failed."), Set.of());
+        Files.writeString(output("unit").resolve("errors"), "The build failed.\n");
+
+        TestReport report = report("");
 
         assertThat(report.succeeded()).isFalse();
         assertThat(report.text()).endsWith("Errors:\n  The build failed.\n\n2 passed, 0 failed, 0 skipped\n");
@@ -136,8 +140,9 @@ class TestReportTest {
 
     @Test
     void runWithoutTestsFails() throws IOException {
-        TestReport report =
-                new TestReport(Files.createDirectory(home.resolve("empty")), Tier.FULL, "", List.of(), Set.of());
+        output("member");
+
+        TestReport report = new TestReport(home, List.of("member"), Set.of());
 
         assertThat(report.succeeded()).isFalse();
         assertThat(report.text()).contains("No test ran.");
@@ -147,16 +152,36 @@ class TestReportTest {
     void omittedClassOfTierFailsRun() throws IOException {
         writeSource("QuickTest", "class QuickTest {}");
         writeSource("OmittedTest", "class OmittedTest {}");
-        writeSource("Contract", "abstract class Contract<S extends Server> {\n    @Tag(\"gate\") void a() {}\n}");
+        writeSource(
+                "Contract",
+                "@Tag(\"engines\")\nabstract class Contract<S extends Server> {\n    @Tag(\"gate\") void a() {}\n}");
         writeSource("EngineIT", "class EngineIT extends Contract<Redis> {}");
         writeSource("NewestIT", "@Tag(\"full-only\")\nclass NewestIT extends Contract<Redis> {}");
-        writeSource("UntaggedIT", "class UntaggedIT {}");
+        writeSource("OtherIT", "@Tag(\"member\")\nclass OtherIT {}");
+        writeReport("gate/unit", "QuickTest", 0.5, "<testcase name=\"a\"/>");
 
-        TestReport gate = new TestReport(home, Tier.GATE, "", List.of(), Set.of());
+        TestReport gate = new TestReport(home, List.of("gate"), Set.of());
 
         assertThat(gate.succeeded()).isFalse();
         assertThat(gate.text()).contains(": EngineIT, OmittedTest\n");
-        assertThat(report("").text()).contains(": EngineIT, NewestIT, OmittedTest, UntaggedIT\n");
+        assertThat(report("").text()).contains(": EngineIT, NewestIT, OmittedTest\n");
+    }
+
+    @Test
+    void classInNoSuiteOrInTwoFailsEveryRun() throws IOException {
+        writeSource("MisspeltIT", "@Tag(\"engine\")\nclass MisspeltIT {}");
+        writeSource("TwiceIT", "@Tag(\"engines\")\n@Tag(\"member\")\nclass TwiceIT {}");
+
+        TestReport report = new TestReport(home, List.of("unit"), Set.of());
+
+        assertThat(report.succeeded()).isFalse();
+        assertThat(report.text())
+                .containsPattern("MisspeltIT must .* has \\[]")
+                .containsPattern("TwiceIT must .* has \\[engines, member]");
+    }
+
+    private Path output(String suite) throws IOException {
+        return Files.createDirectories(home.resolve("target/tests").resolve(suite));
     }
 
     private void writeSource(String name, String text) throws IOException {
@@ -165,11 +190,12 @@ class TestReportTest {
     }
 
     private TestReport report(String log, Prerequisite... missing) throws IOException {
-        return new TestReport(home, Tier.FULL, log, List.of(), Set.of(missing));
+        Files.writeString(output("engines").resolve("maven.log"), log);
+        return new TestReport(home, List.of("unit", "engines"), Set.of(missing));
     }
 
-    private void writeReport(String plugin, String name, double seconds, String tests) throws IOException {
-        Path directory = Files.createDirectories(module().resolve("target/" + plugin + "-reports"));
+    private void writeReport(String suite, String name, double seconds, String tests) throws IOException {
+        Path directory = output(suite);
         Files.writeString(
                 directory.resolve("TEST-" + name + ".xml"),
                 "<testsuite name=\"org.haarbiter.%s\" time=\"%s\">%s</testsuite>".formatted(name, seconds, tests));
