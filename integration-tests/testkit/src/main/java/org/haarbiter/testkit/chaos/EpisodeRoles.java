@@ -1,0 +1,110 @@
+package org.haarbiter.testkit.chaos;
+
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.haarbiter.common.api.WhyView;
+import org.haarbiter.testkit.DatabaseServer;
+import org.haarbiter.testkit.VirtualNetwork;
+import org.haarbiter.testkit.cluster.TestCluster;
+import org.haarbiter.testkit.cluster.TestTopology;
+
+/**
+ * The roles at the start of an episode, by which its faults name their targets.
+ *
+ * @param members the primary, then the replicas
+ * @param masters the leader, then the followers
+ * @param site the hosts of the primary's site
+ * @param otherSite the hosts of the other site that has clients
+ */
+record EpisodeRoles(List<String> members, List<String> masters, List<String> site, List<String> otherSite) {
+    static EpisodeRoles of(TestCluster cluster, String primary, String leader) {
+        List<List<String>> sites =
+                withFirst(cluster.servers().siteOf(cluster.database(primary)), TestTopology.CLIENT_SITES).stream()
+                        .map(name -> cluster.topology().siteHosts(name).stream()
+                                .map(VirtualNetwork.Node::name)
+                                .toList())
+                        .toList();
+        return new EpisodeRoles(
+                withFirst(
+                        primary,
+                        cluster.servers().group().servers().stream()
+                                .map(DatabaseServer::name)
+                                .toList()),
+                withFirst(leader, cluster.masters().names()),
+                sites.get(0),
+                sites.get(1));
+    }
+
+    private static List<String> withFirst(String first, List<String> all) {
+        return Stream.concat(Stream.of(first), all.stream()).distinct().toList();
+    }
+
+    List<String> hosts(ScheduledFault.Target target) {
+        return switch (target) {
+            case PRIMARY, REPLICA1, REPLICA2, REPLICA3 -> List.of(members.get(target.memberIndex));
+            case LEADER -> List.of(masters.get(0));
+            case FOLLOWER -> List.of(masters.get(1));
+            case SITE -> site;
+            case OTHER_SITE -> otherSite;
+        };
+    }
+
+    /** The hosts that stay failed. */
+    Set<String> lostHosts(List<ScheduledFault> faults) {
+        return faults.stream()
+                .filter(ScheduledFault::isPermanent)
+                .flatMap(fault -> hosts(fault.target()).stream())
+                .collect(Collectors.toSet());
+    }
+
+    boolean keepsQuorum(List<ScheduledFault> faults) {
+        return masters.stream().filter(lostHosts(faults)::contains).count() <= masters.size() / 2;
+    }
+
+    /** The members that fail for any time. A leader that does not reach the members sees all of them fail. */
+    private Set<String> affectedMembers(List<ScheduledFault> faults) {
+        return faults.stream()
+                .flatMap(fault -> (fault.kind() == ScheduledFault.Kind.CUT_MEMBERS && fault.target().memberIndex < 0
+                                ? members
+                                : hosts(fault.target()))
+                        .stream())
+                .filter(members::contains)
+                .collect(Collectors.toSet());
+    }
+
+    /** True if every replica takes part in any failover, so that a write that a Redis replica has confirmed must survive. */
+    boolean sparesReplicas(List<ScheduledFault> faults) {
+        return Set.of(members.get(0)).containsAll(affectedMembers(faults));
+    }
+
+    /**
+     * True if {@code hactl why} promised that writes resume although the permanent faults stay. A member whose fault is healed counts as
+     * failed too, because it may return without the history that a failover needs.
+     */
+    boolean promisesWrites(List<WhyView.Guarantee> guarantees, List<ScheduledFault> faults) {
+        Set<String> lost = lostHosts(faults);
+        Set<String> failed = affectedMembers(faults);
+        if (!keepsQuorum(faults)) {
+            return failed.isEmpty() && survives(guarantees, "Masters lose quorum");
+        }
+        if (members.stream().noneMatch(lost::contains)) {
+            return true;
+        }
+        boolean primary = failed.contains(members.get(0));
+        return switch (failed.size()) {
+            case 1 -> survives(guarantees, primary ? "Primary fails" : "Replica fails");
+            case 2 -> primary && survives(guarantees, "Primary and a replica fail");
+            default -> false;
+        };
+    }
+
+    private static boolean survives(List<WhyView.Guarantee> guarantees, String failure) {
+        return guarantees.stream()
+                .filter(guarantee -> guarantee.failure().equals(failure))
+                .findFirst()
+                .orElseThrow(() -> new IllegalStateException("hactl why has no row '" + failure + "': " + guarantees))
+                .survived();
+    }
+}

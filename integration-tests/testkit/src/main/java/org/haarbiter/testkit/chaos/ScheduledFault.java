@@ -1,0 +1,141 @@
+package org.haarbiter.testkit.chaos;
+
+import java.math.BigDecimal;
+import java.util.Locale;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.haarbiter.testkit.cluster.EnumNames;
+
+/**
+ * One fault of an episode. Its text is {@code KIND:TARGET@START+SECONDS}, such as {@code isolate:primary@0.25+4} or
+ * {@code power-off:site@0+never}.
+ *
+ * @param startMillis from the start of the episode
+ * @param durationMillis the time until it is healed, or {@link #NEVER}
+ */
+record ScheduledFault(Kind kind, Target target, long startMillis, long durationMillis) {
+    static final long NEVER = -1;
+
+    private static final String SECONDS = "\\d{1,3}(?:\\.\\d{1,3})?";
+    private static final Pattern TEXT =
+            Pattern.compile("([a-z-]+):([a-z0-9-]+)@(" + SECONDS + ")\\+(never|" + SECONDS + ")");
+
+    /** What happens. The documentation's table of faults describes each. */
+    enum Kind {
+        KILL(5),
+        HANG(2),
+        PAUSE(2),
+        POWER_OFF(5),
+        RESTART(2),
+        KILL_AGENT(1),
+        SWITCHOVER(3),
+        ISOLATE(2),
+        DROP_INBOUND(1),
+        DROP_OUTBOUND(1),
+        CUT_MEMBERS(1),
+        CUT_MASTERS(1),
+        PACKET_LOSS(1);
+
+        /** Its relative frequency in random episodes. */
+        final int weight;
+
+        Kind(int weight) {
+            this.weight = weight;
+        }
+
+        /** True if it ends by itself, and so has no duration. */
+        boolean isInstant() {
+            return this == RESTART || this == KILL_AGENT || this == SWITCHOVER;
+        }
+
+        /** True if its target has failed in the sense of {@code hactl why}. Only such a fault may stay unhealed. */
+        boolean isTotalFailure() {
+            return this == KILL || this == HANG || this == POWER_OFF || this == ISOLATE;
+        }
+
+        boolean appliesTo(Target target) {
+            return switch (this) {
+                case SWITCHOVER -> target == Target.PRIMARY;
+                case KILL_AGENT -> target.memberIndex >= 0;
+                case KILL, HANG, RESTART, PAUSE -> !target.isSite();
+                case POWER_OFF, ISOLATE, DROP_INBOUND, DROP_OUTBOUND, CUT_MEMBERS, CUT_MASTERS, PACKET_LOSS -> true;
+            };
+        }
+    }
+
+    /** The hosts that it hits, by their roles at the start of the episode. A site includes its master and its clients. */
+    enum Target {
+        PRIMARY(0),
+        REPLICA1(1),
+        REPLICA2(2),
+        REPLICA3(3),
+        LEADER(-1),
+        FOLLOWER(-1),
+        SITE(-1),
+        OTHER_SITE(-1);
+
+        /** The index among the members, with the primary first; -1 if the target is not a member. */
+        final int memberIndex;
+
+        Target(int memberIndex) {
+            this.memberIndex = memberIndex;
+        }
+
+        boolean isSite() {
+            return this == SITE || this == OTHER_SITE;
+        }
+    }
+
+    ScheduledFault {
+        if (!kind.appliesTo(target)) {
+            throw new IllegalArgumentException("The target of " + label(kind) + " must be one of "
+                    + Stream.of(Target.values())
+                            .filter(kind::appliesTo)
+                            .map(ScheduledFault::label)
+                            .toList() + ", got " + label(target) + ".");
+        }
+        if (kind.isInstant() && durationMillis != 0) {
+            throw new IllegalArgumentException(label(kind) + " ends by itself, so its duration must be 0.");
+        }
+        if (durationMillis == NEVER && !kind.isTotalFailure()) {
+            throw new IllegalArgumentException(
+                    "Only kill, hang, power-off and isolate may have the duration never, got " + label(kind) + ".");
+        }
+    }
+
+    static ScheduledFault parse(String text) {
+        Matcher parts = TEXT.matcher(text);
+        if (!parts.matches()) {
+            throw new IllegalArgumentException(
+                    "A fault must be KIND:TARGET@START+SECONDS, such as kill:primary@0+2.5, got '" + text + "'.");
+        }
+        return new ScheduledFault(
+                EnumNames.parse(Kind.class, parts.group(1)),
+                EnumNames.parse(Target.class, parts.group(2)),
+                millis(parts.group(3)),
+                parts.group(4).equals("never") ? NEVER : millis(parts.group(4)));
+    }
+
+    boolean isPermanent() {
+        return durationMillis == NEVER;
+    }
+
+    @Override
+    public String toString() {
+        return label(kind) + ":" + label(target) + "@" + seconds(startMillis) + "+"
+                + (isPermanent() ? "never" : seconds(durationMillis));
+    }
+
+    static String label(Enum<?> value) {
+        return value.name().toLowerCase(Locale.ROOT).replace('_', '-');
+    }
+
+    private static long millis(String seconds) {
+        return new BigDecimal(seconds).movePointRight(3).longValueExact();
+    }
+
+    private static String seconds(long millis) {
+        return BigDecimal.valueOf(millis, 3).stripTrailingZeros().toPlainString();
+    }
+}
