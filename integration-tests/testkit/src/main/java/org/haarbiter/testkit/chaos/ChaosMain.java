@@ -1,0 +1,244 @@
+package org.haarbiter.testkit.chaos;
+
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.io.StringWriter;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.sql.SQLException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Random;
+import java.util.TreeMap;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutionException;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.haarbiter.testkit.VirtualNetwork;
+import org.haarbiter.testkit.chaos.EpisodeGenerator.Episode;
+import org.haarbiter.testkit.cluster.Checkout;
+import org.haarbiter.testkit.cluster.EnumNames;
+import org.haarbiter.testkit.cluster.SiteClients;
+import org.haarbiter.testkit.cluster.TestClusterSpec;
+import org.haarbiter.testkit.cluster.TestClusterSpec.Engine;
+import org.haarbiter.testkit.cluster.TestTopology;
+import org.haarbiter.testkit.cluster.WorkDirectories;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+/** The program behind {@code scripts/chaos.sh}, whose usage describes the options. */
+@Command(name = "chaos.sh")
+public final class ChaosMain implements Callable<Integer> {
+    private static final List<String> ENGINES = List.of("mysql", "mariadb", "redis");
+    private static final int MAX_MINUTES = 24 * 60;
+
+    /** After this many in a row, the machine or the build is broken. */
+    private static final int MAX_ERRORS = 3;
+
+    @Option(names = "--engine")
+    private String engine = "mysql";
+
+    @Option(names = "--seed")
+    private long seed = new Random().nextInt(1_000_000);
+
+    @Option(names = "--minutes")
+    private int minutes = 10;
+
+    @Option(names = "--sites", split = ",")
+    private List<String> sites = new ArrayList<>();
+
+    @Option(names = "--leader")
+    private @Nullable String leader;
+
+    @Option(names = "--episode")
+    private List<String> givenEpisodes = new ArrayList<>();
+
+    @Option(names = "--query-timeout")
+    private int queryTimeoutSeconds;
+
+    @Option(names = "--automatic-rebuilds")
+    private boolean automaticRebuilds;
+
+    private final Map<String, Integer> verdicts = new TreeMap<>();
+    private @Nullable ChaosCluster chaos;
+    private Path workDir = Path.of("");
+    private Path output = Path.of("");
+    private int episodes;
+    private int failed;
+    private int consecutiveErrors;
+
+    /** Exits with 0 if every episode passed, with 1 if one failed, and with 2 for invalid options. */
+    public static void main(String[] arguments) {
+        System.exit(new CommandLine(new ChaosMain())
+                .setParameterExceptionHandler((e, unused) -> usageError(e))
+                .execute(arguments));
+    }
+
+    private static int usageError(Exception e) {
+        System.err.println("chaos.sh: " + e.getMessage());
+        return CommandLine.ExitCode.USAGE;
+    }
+
+    @Override
+    public Integer call() throws IOException, InterruptedException {
+        Iterator<Episode> plan;
+        try {
+            plan = plan();
+        } catch (IllegalArgumentException | CommandLine.TypeConversionException e) {
+            return usageError(e);
+        }
+        Path parent = Files.createDirectories(Checkout.root().resolve("target/chaos"));
+        output = parent.resolve(engine + "-" + seed);
+        for (int attempt = 2; Files.exists(output); attempt++) {
+            output = parent.resolve(engine + "-" + seed + "." + attempt);
+        }
+        System.out.println(engine + (givenEpisodes.isEmpty() ? ", seed " + seed + ", " + minutes + " min" : "")
+                + "; timelines and logs go to " + Files.createDirectory(output));
+        try {
+            while (plan.hasNext() && consecutiveErrors < MAX_ERRORS) {
+                run(plan.next(), output.resolve(String.format(Locale.ROOT, "%03d", ++episodes)));
+            }
+        } finally {
+            closeCluster();
+        }
+        System.out.println("episodes by verdict: " + verdicts);
+        System.out.println(verdicts.getOrDefault("ok", 0) + " passed, " + failed + " failed");
+        return failed == 0 ? 0 : 1;
+    }
+
+    private Iterator<Episode> plan() {
+        require(ENGINES.contains(engine), "--engine must be one of " + ENGINES + ", got '" + engine + "'.");
+        require(
+                minutes >= 1 && minutes <= MAX_MINUTES,
+                "--minutes must be 1 to " + MAX_MINUTES + ", got " + minutes + ".");
+        require(
+                sites.size() != 1 && sites.size() <= 4 && TestTopology.CLIENT_SITES.containsAll(sites),
+                "--sites must be north or south for each of 2 to 4 members, got " + sites + ".");
+        require(leader == null || leader.matches("m[123]"), "--leader must be m1, m2 or m3, got '" + leader + "'.");
+        require(
+                queryTimeoutSeconds >= 0 && queryTimeoutSeconds < 10,
+                "--query-timeout must be 0 to 9, below the clients' socket timeout, got " + queryTimeoutSeconds + ".");
+        require(
+                !engine.equals("redis") || (queryTimeoutSeconds == 0 && !automaticRebuilds),
+                "--query-timeout and --automatic-rebuilds need mysql or mariadb, got redis.");
+        List<Episode> given = givenEpisodes.stream().map(this::parse).toList();
+        VirtualNetwork.unavailableReason().ifPresent(reason -> require(false, reason));
+        long deadline = System.nanoTime() + Duration.ofMinutes(minutes).toNanos();
+        return given.isEmpty()
+                ? Stream.generate(new EpisodeGenerator(seed, sites))
+                        .takeWhile(next -> System.nanoTime() - deadline < 0)
+                        .iterator()
+                : given.iterator();
+    }
+
+    private Episode parse(String text) {
+        Episode episode = new Episode(
+                sites.isEmpty() ? List.of("north", "north", "south") : sites,
+                Stream.of(text.split(",", -1)).map(ScheduledFault::parse).toList());
+        for (ScheduledFault fault : episode.faults()) {
+            require(
+                    fault.target().memberIndex < episode.sites().size(),
+                    fault + " needs more members than the " + episode.sites().size() + " of --sites.");
+        }
+        return episode;
+    }
+
+    private static void require(boolean condition, String message) {
+        if (!condition) {
+            throw new IllegalArgumentException(message);
+        }
+    }
+
+    private void run(Episode episode, Path directory) throws IOException, InterruptedException {
+        String layout = "--sites " + String.join(",", episode.sites());
+        EpisodeRunner.Result result;
+        try {
+            EpisodeRunner runner = new EpisodeRunner(
+                    clusterFor(episode), episode.faults(), leader, automaticRebuilds || engine.equals("redis"));
+            layout = runner.layoutOptions();
+            result = runner.run(episodes * SiteClients.IDS_PER_RUN, queryTimeoutSeconds);
+            consecutiveErrors = 0;
+        } catch (IOException | SQLException | ExecutionException | RuntimeException e) {
+            StringWriter trace = new StringWriter();
+            e.printStackTrace(new PrintWriter(trace));
+            Violation error = new Violation(Violation.Kind.ERROR, String.format("%.300s", e.getMessage()));
+            result = new EpisodeRunner.Result(
+                    List.of(error), "the episode did not finish", List.of(), trace.toString(), "", false);
+            consecutiveErrors++;
+        }
+        report(
+                result,
+                layout + " --episode "
+                        + episode.faults().stream().map(Object::toString).collect(Collectors.joining(",")),
+                directory);
+        if (!result.reusable()) {
+            closeCluster();
+        }
+    }
+
+    private void report(EpisodeRunner.Result result, String options, Path directory) throws IOException {
+        boolean passed = result.violations().isEmpty();
+        List<String> kinds = passed
+                ? List.of("ok")
+                : result.violations().stream()
+                        .map(violation -> violation.kind().name())
+                        .distinct()
+                        .toList();
+        kinds.forEach(kind -> verdicts.merge(kind, 1, Integer::sum));
+        List<String> lines = new ArrayList<>(
+                List.of(directory.getFileName() + " " + String.join(",", kinds) + "  " + options, result.summary()));
+        lines.addAll(result.notes());
+        Files.createDirectories(directory);
+        if (!passed) {
+            failed++;
+            result.violations().forEach(violation -> lines.add(violation.toString()));
+            lines.add("logs: " + WorkDirectories.saveLogs(workDir, directory));
+            lines.add("repeat: scripts/chaos.sh --engine " + engine + " " + options
+                    + (queryTimeoutSeconds > 0 ? " --query-timeout " + queryTimeoutSeconds : "")
+                    + (automaticRebuilds ? " --automatic-rebuilds" : ""));
+        }
+        String text = String.join("\n    ", lines);
+        System.out.println(text);
+        Files.writeString(directory.resolve("report.txt"), text + "\n\n" + result.details() + "\n");
+        if (!result.timeline().isEmpty()) {
+            Files.writeString(directory.resolve("timeline.svg"), result.timeline());
+        }
+    }
+
+    private ChaosCluster clusterFor(Episode episode) throws IOException, SQLException {
+        ChaosCluster current = chaos;
+        if (current == null || !current.cluster().spec().memberSites().equals(episode.sites())) {
+            closeCluster();
+            workDir = WorkDirectories.createTemporary("ha-arbiter-chaos-");
+            current = new ChaosCluster(TestClusterSpec.withProductDefaults(
+                    EnumNames.parse(Engine.class, engine),
+                    episode.sites(),
+                    workDir,
+                    automaticRebuilds ? "rebuild: {policy: automatic}\n" : ""));
+            chaos = current;
+        }
+        return current;
+    }
+
+    private void closeCluster() throws IOException {
+        ChaosCluster current = chaos;
+        chaos = null;
+        if (current != null) {
+            try {
+                current.close();
+            } catch (IOException | IllegalStateException e) {
+                // For example, a log contains a password.
+                failed++;
+                System.out.println("ERROR: " + e.getMessage() + "\n    logs: "
+                        + WorkDirectories.saveLogs(workDir, Files.createTempDirectory(output, "shutdown-")));
+            }
+            WorkDirectories.delete(workDir);
+        }
+    }
+}

@@ -1,0 +1,371 @@
+package org.haarbiter.testkit.chaos;
+
+import java.io.Closeable;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Locale;
+import java.util.Objects;
+import java.util.Set;
+import java.util.SortedSet;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.common.api.GroupView;
+import org.haarbiter.common.api.SwitchView;
+import org.haarbiter.common.api.WhyView;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.os.DaemonThreads;
+import org.haarbiter.testkit.DataClient;
+import org.haarbiter.testkit.DatabaseServer;
+import org.haarbiter.testkit.HistoryChecker;
+import org.haarbiter.testkit.Polling;
+import org.haarbiter.testkit.SharedCounter;
+import org.haarbiter.testkit.WriteHistory.Acknowledgement;
+import org.haarbiter.testkit.chaos.Violation.Kind;
+import org.haarbiter.testkit.cluster.ArbiterApi;
+import org.haarbiter.testkit.cluster.RunVerifier;
+import org.haarbiter.testkit.cluster.SiteClients;
+import org.haarbiter.testkit.cluster.TestCluster;
+import org.jspecify.annotations.Nullable;
+
+/** Runs one episode on a healthy cluster. From the first fault to the verdict it sends no command, apart from a scheduled switchover. */
+final class EpisodeRunner {
+    private static final Duration START_TIMEOUT = Duration.ofMinutes(2);
+
+    /** Allows for two failover cooldowns (10 s and 20 s), the sync replica timeout (10 s) and a server's crash recovery. */
+    private static final Duration RESUME_TIMEOUT = Duration.ofSeconds(60);
+
+    private static final Duration UNPROMISED_RESUME_TIMEOUT = Duration.ofSeconds(20);
+    private static final Duration REDUNDANCY_TIMEOUT = Duration.ofMinutes(2);
+
+    /** Longer than a lease, during which a doomed primary still writes and a stale report still looks healthy. */
+    private static final Duration SETTLING_TIME = Duration.ofSeconds(4);
+
+    private static final Duration POLL_INTERVAL = Duration.ofMillis(250);
+    private static final int WARM_UP_WRITES = 20;
+
+    /** The default of {@code redis.max-lag-millis}. */
+    private static final long REDIS_MAX_LOSS_MILLIS = 10_000;
+
+    private final ChaosCluster chaos;
+    private final TestCluster cluster;
+    private final List<ScheduledFault> faults;
+    private final boolean automaticRebuilds;
+    private final GroupView before;
+    private final List<WhyView.Guarantee> guarantees;
+    private final EpisodeRoles roles;
+    private final Timeline timeline = new Timeline();
+    private final List<Violation> violations = new ArrayList<>();
+    private final List<String> notes = new CopyOnWriteArrayList<>();
+    private final List<Closeable> unhealed = new CopyOnWriteArrayList<>();
+
+    /**
+     * The outcome of an episode.
+     *
+     * @param summary the figures and the switches, in one line
+     * @param details the clients' errors and the arbiter's final view, for the report file
+     * @param timeline an SVG image
+     * @param reusable true if the cluster is healthy again
+     */
+    record Result(
+            List<Violation> violations,
+            String summary,
+            List<String> notes,
+            String details,
+            String timeline,
+            boolean reusable) {}
+
+    /** Waits until the group is healthy, and records its roles and guarantees. {@code leader} is null to accept any. */
+    EpisodeRunner(ChaosCluster chaos, List<ScheduledFault> faults, @Nullable String leader, boolean automaticRebuilds)
+            throws IOException {
+        this.chaos = chaos;
+        this.cluster = chaos.cluster();
+        this.faults = faults;
+        this.automaticRebuilds = automaticRebuilds;
+        cluster.api().await(TestCluster.GROUP, "is redundant", START_TIMEOUT, this::isRedundant);
+        // Episodes stand for independent incidents, but the cooldown would double with each. This is rejected if there
+        // is none.
+        cluster.api().tryCommand(new AdminCommand.Ack(TestCluster.GROUP, "chaos", "a new episode"));
+        if (leader != null) {
+            cluster.masters().transferLeadership(leader, START_TIMEOUT);
+        }
+        this.before = cluster.api()
+                .await(
+                        TestCluster.GROUP,
+                        "is redundant and has lease peers",
+                        START_TIMEOUT,
+                        group -> isRedundant(group)
+                                && group.guarantees().peers().size()
+                                        == cluster.spec().members() - 1);
+        this.guarantees = Objects.requireNonNull(cluster.api().why(TestCluster.GROUP), "no leader responds")
+                .guarantees();
+        this.roles =
+                EpisodeRoles.of(cluster, before.primary(), cluster.masters().awaitLeader(START_TIMEOUT));
+    }
+
+    /** The options that recreate this episode's roles in a new cluster, whose first member is the primary. */
+    String layoutOptions() {
+        return "--sites "
+                + roles.members().stream()
+                        .map(name -> cluster.servers().siteOf(cluster.database(name)))
+                        .collect(Collectors.joining(","))
+                + " --leader " + roles.masters().get(0);
+    }
+
+    /** Runs the episode, with the write IDs from {@code firstId}. */
+    Result run(long firstId, int queryTimeoutSeconds) throws IOException, InterruptedException, ExecutionException {
+        SharedCounter counter = SharedCounter.create(cluster.database(before.primary()), firstId);
+        SiteClients clients = SiteClients.startApplications(cluster, firstId, counter, queryTimeoutSeconds);
+        double outageMillis;
+        try (clients) {
+            clients.awaitMoreWrites(WARM_UP_WRITES, START_TIMEOUT);
+            injectFaults();
+            awaitRecovery(clients);
+            outageMillis = timeline.finish(clients.acks());
+        }
+        chaos.unexpectedExits().forEach(exit -> violations.add(new Violation(Kind.CRASHED, exit)));
+        RunVerifier verifier = new RunVerifier(cluster, clients, before);
+        GroupView after = cluster.api().group(TestCluster.GROUP);
+        List<SwitchView> switches = verifier.switches();
+        Set<Long> stored = clients.acks().stream().map(Acknowledgement::id).collect(Collectors.toSet());
+        try {
+            stored = checkData(verifier, after, clients, counter, firstId);
+        } catch (IOException e) {
+            String message = "the data was not checked: " + e.getMessage();
+            if (violations.isEmpty()) {
+                violations.add(new Violation(Kind.ERROR, message));
+            } else {
+                notes.add(message);
+            }
+        }
+        HistoryChecker.CheckResult history = verifier.checkHistory(switches, stored);
+        checkLoss(clients, history.lost(), switches);
+        // Without a leader, the sequence of primaries is unknown.
+        addFirst(Kind.TWO_WRITERS, after == null ? List.of() : RunVerifier.twoWriters(history));
+        addFirst(Kind.STALE_READ, verifier.staleReads(history));
+        violations.sort(Comparator.comparing(Violation::kind));
+        return new Result(
+                violations,
+                String.format(
+                        Locale.ROOT,
+                        "outage %.1f s, %d acknowledged, %d lost, reads stale by %.1f s; %s",
+                        outageMillis / 1_000,
+                        history.acknowledged(),
+                        history.lost().size(),
+                        history.maxStalenessMillis() / 1_000,
+                        RunVerifier.describe(switches)),
+                notes,
+                String.join(
+                        "\n\n",
+                        roles.toString(),
+                        "guarantees before: " + guarantees,
+                        String.join("\n", clients.failures()),
+                        String.valueOf(after),
+                        String.valueOf(cluster.api().why(TestCluster.GROUP))),
+                timeline.draw(cluster.servers().group().servers(), clients.acks(), history.lost(), switches),
+                violations.isEmpty() && faults.stream().noneMatch(ScheduledFault::isPermanent));
+    }
+
+    /** Returns when all faults have begun, and all but the permanent ones are healed. */
+    private void injectFaults() throws InterruptedException, ExecutionException {
+        ExecutorService executor = Executors.newCachedThreadPool(DaemonThreads.factory("fault"));
+        timeline.start();
+        try {
+            for (Future<ScheduledFault> done : executor.invokeAll(faults.stream()
+                    .<Callable<ScheduledFault>>map(fault -> () -> inject(fault))
+                    .toList())) {
+                done.get();
+            }
+        } finally {
+            executor.shutdownNow();
+        }
+    }
+
+    private ScheduledFault inject(ScheduledFault fault) throws IOException, InterruptedException {
+        List<String> hosts = roles.hosts(fault.target());
+        Thread.sleep(fault.startMillis());
+        Runnable ended = timeline.beginFault(ScheduledFault.label(fault.kind()) + " " + String.join(", ", hosts));
+        Closeable injected =
+                chaos.inject(fault, hosts.stream().map(cluster.topology()::node).toList(), notes::add);
+        Closeable repair = () -> {
+            injected.close();
+            ended.run();
+        };
+        if (fault.isPermanent()) {
+            unhealed.add(repair);
+        } else {
+            Thread.sleep(fault.durationMillis());
+            repair.close();
+        }
+        return fault;
+    }
+
+    private void awaitRecovery(SiteClients clients) throws IOException {
+        if (!unhealed.isEmpty()) {
+            boolean promised = roles.promisesWrites(guarantees, faults);
+            if (writesResume(clients, promised ? RESUME_TIMEOUT : UNPROMISED_RESUME_TIMEOUT)) {
+                if (roles.keepsQuorum(faults)) {
+                    Set<String> lostHosts = roles.lostHosts(faults);
+                    awaitMembers(lostHosts, group -> isHealthyExcept(group, lostHosts));
+                    return;
+                }
+                healPermanentFaults("only a leader can show the audit log");
+            } else if (promised) {
+                violations.add(new Violation(
+                        Kind.STUCK, "hactl why promised that writes would resume, but they did not. " + diagnosis()));
+                healPermanentFaults("the data must be checked");
+            } else {
+                healPermanentFaults("writes did not resume, which hactl why had not promised either");
+            }
+        }
+        if (!writesResume(clients, RESUME_TIMEOUT)) {
+            violations.add(
+                    new Violation(Kind.STUCK, "writes did not resume after all faults were healed. " + diagnosis()));
+        } else if (awaitMembers(Set.of(), group -> isRedundant(group) && allMastersFollow())) {
+            long recoveredNanos = System.nanoTime();
+            if (!Polling.becomesTrue(RESUME_TIMEOUT, POLL_INTERVAL, () -> clients.allServedSince(recoveredNanos))) {
+                violations.add(new Violation(
+                        Kind.STUCK, "a client is not served by a group that looks healthy. " + diagnosis()));
+            }
+        }
+    }
+
+    private void healPermanentFaults(String reason) throws IOException {
+        notes.add("the permanent faults were healed after all, because " + reason);
+        for (Closeable repair : unhealed) {
+            repair.close();
+        }
+        unhealed.clear();
+    }
+
+    private static boolean writesResume(SiteClients clients, Duration timeout) {
+        long nanos = System.nanoTime() + SETTLING_TIME.toNanos();
+        return Polling.becomesTrue(timeout, POLL_INTERVAL, () -> clients.wroteThroughDnsSince(nanos));
+    }
+
+    /** Waits for the processes and the condition, or records a violation. Gives up early if the arbiter keeps asking for a rebuild. */
+    private boolean awaitMembers(Set<String> lostHosts, Predicate<GroupView> condition) {
+        AtomicBoolean redundant = new AtomicBoolean();
+        AtomicLong progressNanos = new AtomicLong(System.nanoTime());
+        Polling.becomesTrue(REDUNDANCY_TIMEOUT, POLL_INTERVAL, () -> {
+            GroupView group = chaos.isUpExcept(lostHosts) ? cluster.api().group(TestCluster.GROUP) : null;
+            redundant.set(group != null && condition.test(group));
+            if (group == null || automaticRebuilds || group.members().stream().noneMatch(ArbiterApi::needsRebuild)) {
+                progressNanos.set(System.nanoTime());
+            }
+            return redundant.get() || System.nanoTime() - progressNanos.get() > 2 * SETTLING_TIME.toNanos();
+        });
+        if (!redundant.get()) {
+            violations.add(new Violation(Kind.DEGRADED, "redundancy did not return. " + diagnosis()));
+        }
+        return redundant.get();
+    }
+
+    private boolean isRedundant(GroupView group) {
+        return ArbiterApi.isRecovered(group, cluster.spec().members())
+                && group.readiness() != null
+                && group.readiness().blocker().isEmpty();
+    }
+
+    private static boolean isHealthyExcept(GroupView group, Set<String> lostHosts) {
+        return group.phase().equals("steady")
+                && group.members().stream()
+                        .filter(member -> !lostHosts.contains(member.name()))
+                        .allMatch(member -> member.healthy() && member.role().matches("primary|replica"));
+    }
+
+    private boolean allMastersFollow() {
+        return roles.masters().stream()
+                .map(name -> cluster.api().localStatus(cluster.masters().adminAddress(name)))
+                .allMatch(status -> status != null && !status.leader().isEmpty());
+    }
+
+    private String diagnosis() {
+        WhyView why = cluster.api().why(TestCluster.GROUP);
+        return why == null
+                ? "No leader responds."
+                : "hactl why: " + why.summary() + " "
+                        + why.problems().stream().map(Problem::code).distinct().toList();
+    }
+
+    /** Checks the primary's counter, and compares the healthy replicas with it. Returns the IDs that it stores. */
+    private Set<Long> checkData(
+            RunVerifier verifier, @Nullable GroupView group, SiteClients clients, SharedCounter counter, long firstId)
+            throws IOException {
+        if (group == null || !group.phase().equals("steady")) {
+            throw new IOException("no leader reports a primary");
+        }
+        DataClient client = cluster.servers().dataClient();
+        DatabaseServer primary = cluster.database(group.primary());
+
+        List<DatabaseServer> replicas = group.members().stream()
+                .filter(member -> member.role().equals("replica") && member.healthy())
+                .map(member -> cluster.database(member.name()))
+                .toList();
+        addFirst(
+                Kind.DIVERGED,
+                verifier.differences(
+                        primary,
+                        replicas,
+                        server -> client.summary(server) + ", counter hash "
+                                + counter.read(server).hashCode()));
+        Set<Long> stored = client.storedIds(primary, firstId);
+        List<Acknowledgement> durable = clients.acks().stream()
+                .filter(ack -> cluster.spec().engine().isSql() || stored.contains(ack.id()))
+                .toList();
+        violations.addAll(WriteChecks.checkCounter(durable, counter.acknowledged(), counter.read(primary)));
+        return stored;
+    }
+
+    private void checkLoss(SiteClients clients, SortedSet<Long> lost, List<SwitchView> switches) {
+        boolean lossless = cluster.spec().engine().isSql();
+        boolean waitProtects = roles.sparesReplicas(faults);
+        List<Long> forbidden = lost.stream()
+                .filter(id -> lossless || (waitProtects && clients.waitedForReplica(id)))
+                .toList();
+        long lossMillis = WriteChecks.longestLossMillis(clients.acks(), lost);
+        if (!forbidden.isEmpty()) {
+            violations.add(new Violation(
+                    Kind.LOST,
+                    forbidden.size() + (lossless ? " acknowledged writes" : " writes that WAIT confirmed")
+                            + " are missing on the last primary, such as " + forbidden.get(0)));
+        } else if (lossMillis > REDIS_MAX_LOSS_MILLIS) {
+            violations.add(new Violation(
+                    Kind.LOST,
+                    "the writes of " + lossMillis + " ms are lost (must be at most " + REDIS_MAX_LOSS_MILLIS + " ms)"));
+        }
+        clients.acks().stream()
+                .filter(ack -> lost.contains(ack.id()))
+                .flatMap(ack -> WriteChecks.checkClaims(
+                        switches,
+                        ack.id(),
+                        timeline.wallClockMillis(ack.sentNanos()),
+                        nextSurvivorMillis(clients, lost, ack))
+                        .stream())
+                .findFirst()
+                .ifPresent(violations::add);
+    }
+
+    private long nextSurvivorMillis(SiteClients clients, Set<Long> lost, Acknowledgement lostWrite) {
+        return clients.acks().stream()
+                .filter(ack -> ack.sentNanos() - lostWrite.ackedNanos() > 0 && !lost.contains(ack.id()))
+                .mapToLong(ack -> timeline.wallClockMillis(ack.ackedNanos()))
+                .min()
+                .orElse(Long.MAX_VALUE);
+    }
+
+    private void addFirst(Kind kind, List<String> messages) {
+        messages.stream().findFirst().ifPresent(message -> violations.add(new Violation(kind, message)));
+    }
+}

@@ -1,0 +1,24 @@
+package org.haarbiter.testkit.chaos;
+
+/** A reason for which an episode failed. */
+record Violation(Kind kind, String message) {
+    /** The documentation's table of verdicts describes each. */
+    enum Kind {
+        LOST,
+        DUPLICATED,
+        REORDERED,
+        TWO_WRITERS,
+        STALE_READ,
+        DIVERGED,
+        FALSE_CLAIM,
+        STUCK,
+        DEGRADED,
+        CRASHED,
+        ERROR
+    }
+
+    @Override
+    public String toString() {
+        return kind + ": " + message;
+    }
+}

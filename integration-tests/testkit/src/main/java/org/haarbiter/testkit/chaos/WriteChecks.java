@@ -1,0 +1,124 @@
+package org.haarbiter.testkit.chaos;
+
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import org.haarbiter.common.api.SwitchView;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.testkit.SharedCounter;
+import org.haarbiter.testkit.WriteHistory;
+import org.haarbiter.testkit.WriteHistory.Acknowledgement;
+import org.haarbiter.testkit.chaos.Violation.Kind;
+
+/** Pure checks of acknowledged writes against the stored data and the audit log. */
+final class WriteChecks {
+    /** The API has a switch's proof only as text. Any other wording counts as a claim of no loss, so a new one cannot hide a loss. */
+    private static final Pattern ADMITS_LOSS =
+            Pattern.compile("may be missing|may be lost|lost at least|writes lost in the restarts|data loss accepted");
+
+    private WriteChecks() {}
+
+    /**
+     * Checks that the counter was incremented once for each write, in an order that agrees with what the clients saw. Reports one example
+     * of each kind of violation.
+     *
+     * @param acks the acknowledged writes that must have survived
+     * @param values the value that each increment was given, by the write's ID
+     */
+    static List<Violation> checkCounter(
+            List<Acknowledgement> acks, Map<Long, Long> values, SharedCounter.Stored stored) {
+        Map<Kind, String> found = new TreeMap<>();
+        Map<Long, Long> positions = new HashMap<>();
+        long position = 0;
+        for (long id : stored.ledger()) {
+            if (positions.put(id, ++position) != null) {
+                found.putIfAbsent(Kind.DUPLICATED, "write " + id + " is in the ledger twice");
+            }
+        }
+        if (stored.value() != position) {
+            found.putIfAbsent(
+                    stored.value() > position ? Kind.DUPLICATED : Kind.LOST,
+                    "the counter is " + stored.value() + " after " + position + " increments");
+        }
+        SortedMap<Long, Acknowledgement> byValue = new TreeMap<>();
+        for (Acknowledgement ack : acks) {
+            Long value = values.get(ack.id());
+            if (value == null) {
+                continue;
+            }
+            if (byValue.put(value, ack) != null) {
+                found.putIfAbsent(Kind.DUPLICATED, "two writes were given the counter value " + value);
+            }
+            Long storedValue = positions.get(ack.id());
+            if (storedValue == null) {
+                found.putIfAbsent(Kind.LOST, "the increment of write " + ack.id() + " is not in the ledger");
+            } else if (!storedValue.equals(value)) {
+                found.putIfAbsent(
+                        Kind.REORDERED,
+                        "write " + ack.id() + " was given the value " + value + ", but is stored as " + storedValue);
+            }
+        }
+        Acknowledgement lastSent = null;
+        for (Acknowledgement ack : byValue.values()) {
+            if (lastSent == null || ack.sentNanos() - lastSent.sentNanos() > 0) {
+                lastSent = ack;
+            } else if (lastSent.sentNanos() - ack.ackedNanos() > 0) {
+                found.putIfAbsent(
+                        Kind.REORDERED,
+                        "write " + lastSent.id() + " began after write " + ack.id()
+                                + " had ended, but got a lower value");
+            }
+        }
+        return found.entrySet().stream()
+                .map(entry -> new Violation(entry.getKey(), entry.getValue()))
+                .toList();
+    }
+
+    /** The longest period, in ms, in which all writes that one server acknowledged were lost. */
+    static long longestLossMillis(List<Acknowledgement> acks, Set<Long> lost) {
+        Map<HostPort, Long> lostSince = new HashMap<>();
+        long longestNanos = 0;
+        for (Acknowledgement ack : new WriteHistory(acks).acks()) {
+            if (lost.contains(ack.id())) {
+                longestNanos = Math.max(
+                        longestNanos,
+                        ack.ackedNanos() - lostSince.computeIfAbsent(ack.server(), server -> ack.ackedNanos()));
+            } else {
+                lostSince.remove(ack.server());
+            }
+        }
+        return longestNanos / 1_000_000;
+    }
+
+    /**
+     * Checks that the audit log accounts for a lost write: a switch between that write and the next surviving one must admit a loss.
+     *
+     * @param sentMillis when the write was sent, on the wall clock
+     * @param survivorMillis when the first surviving write that began after the lost one was acknowledged
+     */
+    static Optional<Violation> checkClaims(
+            List<SwitchView> switches, long lostId, long sentMillis, long survivorMillis) {
+        List<SwitchView> later = switches.stream()
+                .filter(view ->
+                        view.durationMillis() == null || view.startedAtMillis() + view.durationMillis() >= sentMillis)
+                .filter(view -> view.startedAtMillis() <= survivorMillis)
+                .toList();
+        if (later.stream()
+                .anyMatch(view -> ADMITS_LOSS.matcher(view.safety().proof()).find())) {
+            return Optional.empty();
+        }
+        String claims = later.stream()
+                .map(view -> "\"" + view.safety().proof() + "\" for epoch " + view.epoch())
+                .collect(Collectors.joining(", and "));
+        return Optional.of(new Violation(
+                Kind.FALSE_CLAIM,
+                "write " + lostId + " is lost, but the audit log has "
+                        + (later.isEmpty() ? "no switch at that time" : claims)));
+    }
+}

@@ -1,0 +1,45 @@
+#!/usr/bin/env bash
+# The chaos test: docs/contributing/chaos-test.md.
+set -euo pipefail
+. "$(dirname "${BASH_SOURCE[0]}")/prepare.sh"
+
+usage() {
+  cat <<'EOF'
+usage: scripts/chaos.sh [--engine mysql|mariadb|redis] [--seed N] [--minutes N] [OPTION]...
+
+Injects random, overlapping faults into a real group with the default settings, and checks what its clients saw. No operator acts.
+Needs root: each host is a network namespace. Timelines, and the logs of failed episodes, go to target/chaos.
+
+  --engine ENGINE          mysql (default), mariadb or redis.
+  --seed N                 Determines the layouts and the faults, but not the servers' timing (default: random).
+  --minutes N              Start episodes for this long (default: 10).
+  --sites SITE,SITE,...    north or south for each of 2 to 4 members, the primary first (default: random layouts;
+                           with --episode, north,north,south).
+  --leader m1|m2|m3        The leader at the start of each episode. They are in the north, south and west.
+  --episode FAULT,...      Run this episode instead of random ones; may be repeated. A fault is KIND:TARGET@START+SECONDS:
+                             KIND     kill, hang, pause, power-off, restart, kill-agent, switchover, isolate, drop-inbound,
+                                      drop-outbound, cut-members, cut-masters or packet-loss
+                             TARGET   primary, replica1 to replica3, leader, follower, site (the primary's) or other-site
+                             SECONDS  the time until the fault is healed, or never
+  --query-timeout SECONDS  SQL clients cancel a slow statement with KILL QUERY (default: 0, never).
+  --automatic-rebuilds     Use the rebuild policy automatic instead of the default.
+
+The exit code is 0 if every episode passed, 1 if one failed, and 2 for an invalid option.
+EOF
+}
+
+engine=mysql previous=
+for argument in "$@"; do
+  case $argument in
+    -h | --help) usage && exit 0 ;;
+    --engine=*) engine=${argument#*=} ;;
+  esac
+  [ "$previous" != --engine ] || engine=$argument
+  previous=$argument
+done
+[[ $engine =~ ^(mysql|mariadb|redis)$ ]] || (die "--engine must be mysql, mariadb or redis, got '$engine'") || exit 2
+[ "$(id -u)" = 0 ] || die "network namespaces need root: run this script with sudo"
+
+need_build_tools
+install_and_build testkit "$engine" bind
+run_java testkit org.haarbiter.testkit.chaos.ChaosMain "$@"
