@@ -1,0 +1,104 @@
+package org.haarbiter.system.scripts;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.nio.file.DirectoryStream;
+import java.nio.file.FileSystem;
+import java.nio.file.FileSystems;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import org.haarbiter.sim.MutantRunner;
+import org.haarbiter.system.RootPrivileges;
+import org.haarbiter.testkit.ServerBinaries;
+import org.haarbiter.testkit.cluster.Checkout;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.CleanupMode;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** The chaos test passes on the product, and fails in the same episodes on mutants of the simulator's catalog. */
+@Tag("chaos")
+class ChaosIT {
+    /** The old primary keeps a replica and its clients, so only its lease stops it. */
+    private static final String SITE_PARTITION = "chaos.sh --engine redis --leader m3 --episode isolate:site@0+9";
+
+    /** The only replica with all acknowledged writes exits before the primary fails. */
+    private static final String EXITED_REPLICA =
+            "chaos.sh --engine mariadb --automatic-rebuilds --episode cut-members:replica2@0+7,kill:replica1@1.5+8,power-off:primary@3.5+6";
+
+    /** The only replica that is left lacks acknowledged writes. */
+    private static final String STALE_SURVIVOR =
+            "chaos.sh --engine mariadb --automatic-rebuilds --leader m3 --episode cut-members:replica2@0+6,power-off:site@1.5+7";
+
+    @TempDir(cleanup = CleanupMode.ON_SUCCESS)
+    private Path mutatedCheckout = Path.of("");
+
+    @BeforeEach
+    void assumeRoot() {
+        RootPrivileges.assumeNetworkNamespaces();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {SITE_PARTITION + " --episode power-off:primary@0+never", EXITED_REPLICA, STALE_SURVIVOR})
+    void productPasses(String command) throws Exception {
+        assertThat(ScriptRunner.run(Checkout.root(), command, 0))
+                .contains("001 ok", "failover ")
+                .doesNotContain("healed after all");
+    }
+
+    @Test
+    void findsWritesLostWithExitedReplica() throws Exception {
+        assertThat(runWithMutant(
+                        "a dead replica is marked out of sync while no other replica has the writes that it acknowledged",
+                        EXITED_REPLICA))
+                .contains("LOST: ", "FALSE_CLAIM: ");
+    }
+
+    @Test
+    void findsTwoWriters() throws Exception {
+        assertThat(runWithMutant("a lease never expires", SITE_PARTITION))
+                .contains(
+                        "TWO_WRITERS: ",
+                        "repeat: scripts/chaos.sh --engine redis --sites north,north,south --leader m3 --episode isolate:site@0+9\n");
+        assertThat(mutatedCheckout.resolve("target/chaos"))
+                .isDirectoryRecursivelyContaining("glob:**/001/timeline.svg")
+                .isDirectoryRecursivelyContaining("glob:**/001/m3-audit.jsonl");
+    }
+
+    @Test
+    void findsLostWritesAndFalseClaim() throws Exception {
+        assertThat(runWithMutant("the lossless proof requires one sealed replica too few", STALE_SURVIVOR))
+                .contains("LOST: ", "FALSE_CLAIM: ", "DUPLICATED: ");
+    }
+
+    /** Runs the command in a checkout that links to this one, apart from the scripts and the mutated jar. */
+    private String runWithMutant(String mutant, String command) throws Exception {
+        Path root = Checkout.root();
+        Map<String, byte[]> classes = MutantRunner.classesOf(mutant);
+        boolean inAgent = classes.keySet().iterator().next().startsWith("org.haarbiter.agent.");
+        ServerBinaries.run("cp", "-a", root.resolve("scripts").toString(), mutatedCheckout.toString());
+        for (String module : List.of("integration-tests", inAgent ? "ha-master" : "ha-agent")) {
+            Files.createSymbolicLink(mutatedCheckout.resolve(module), root.resolve(module));
+        }
+        String target = inAgent ? "ha-agent/target" : "ha-master/target";
+        Path copy = Files.createDirectories(mutatedCheckout.resolve(target));
+        Files.createSymbolicLink(copy.resolve("lib"), root.resolve(target).resolve("lib"));
+        try (DirectoryStream<Path> jars = Files.newDirectoryStream(root.resolve(target), "*.jar")) {
+            for (Path jar : jars) {
+                try (FileSystem contents =
+                        FileSystems.newFileSystem(Files.copy(jar, copy.resolve(jar.getFileName())))) {
+                    for (Map.Entry<String, byte[]> mutated : classes.entrySet()) {
+                        Files.write(
+                                contents.getPath(mutated.getKey().replace('.', '/') + ".class"), mutated.getValue());
+                    }
+                }
+            }
+        }
+        return ScriptRunner.run(mutatedCheckout, command, 1);
+    }
+}
