@@ -663,6 +663,7 @@ public final class AgentCore {
                         server.syncReplicas(),
                         reconciler.requiredAcks(server, probes.fullResponseNanos()),
                         server.waitingMillis(),
+                        server.ackStatus().waitingCommits(),
                         server.ackStatus().replicas()),
                 new MemberReport.DataStatus(
                         completeness.isComplete() && !rebuilding,

@@ -134,8 +134,7 @@ public record Observation(
 
     /** Returns a copy in which commits have been blocked for at least this long, in ms. */
     public Observation withWaitingMillis(long millis) {
-        AckStatus acks =
-                new AckStatus(syncReplicas(), requiredAcks(), Math.max(millis, waitingMillis()), ackStatus.replicas());
+        AckStatus acks = ackStatus.withWaiting(Math.max(millis, waitingMillis()), ackStatus.waitingCommits());
         return new Observation(
                 server,
                 replication,

@@ -7,14 +7,25 @@ package org.haarbiter.common.model;
  * @param requiredAcks the number of acks that a commit waits for without a timeout; 0 if it does not wait
  * @param waitingMillis how long commits have waited for acks without any completing, in ms; 0 if none is waiting, -1 if
  *     unknown
+ * @param waitingCommits the server's own commits that have begun but are not in its position yet, as a GTID set. Replicas
+ *     may already have received and acknowledged them. Empty for MariaDB, whose position includes such commits, and for
+ *     engines whose commits do not wait
  * @param replicas the connections that may acknowledge
  */
-public record AckStatus(int syncReplicas, int requiredAcks, long waitingMillis, ReplicaConnections replicas) {
+public record AckStatus(
+        int syncReplicas, int requiredAcks, long waitingMillis, String waitingCommits, ReplicaConnections replicas) {
     /** Nothing is known. */
     public static final AckStatus UNKNOWN = new AckStatus(-1, 0, -1);
 
     /** Creates a value whose connections are unknown. */
     public AckStatus(int syncReplicas, int requiredAcks, long waitingMillis) {
-        this(syncReplicas, requiredAcks, waitingMillis, ReplicaConnections.UNKNOWN);
+        this(syncReplicas, requiredAcks, waitingMillis, "", ReplicaConnections.UNKNOWN);
+    }
+
+    /** A copy with these waiting commits. */
+    public AckStatus withWaiting(long millis, String commits) {
+        return millis == waitingMillis && commits.equals(waitingCommits)
+                ? this
+                : new AckStatus(syncReplicas, requiredAcks, millis, commits, replicas);
     }
 }

@@ -271,6 +271,7 @@ public record MemberReport(
             long lagMillis,
             long sourceLastSeenMillis,
             long waitingMillis,
+            String waitingCommits,
             long lastLeaseRequestMillis) {
         return new MemberReport(
                 identity,
@@ -278,9 +279,7 @@ public record MemberReport(
                 new ReplicationStatus(
                         source(), receiving(), applying(), received, applied, lagMillis, sourceLastSeenMillis),
                 epochs,
-                waitingMillis == waitingMillis()
-                        ? ackStatus
-                        : new AckStatus(syncReplicas(), requiredAcks(), waitingMillis, ackStatus.replicas()),
+                ackStatus.withWaiting(waitingMillis, waitingCommits),
                 data,
                 priority,
                 peerLeaseStatus.withLastRequest(lastLeaseRequestMillis),

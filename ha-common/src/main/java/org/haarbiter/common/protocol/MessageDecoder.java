@@ -110,6 +110,7 @@ public final class MessageDecoder {
                                 nonNegativeOrUnknown(
                                         "delta_heartbeat.source_last_seen_millis", message.getSourceLastSeenMillis()),
                                 nonNegativeOrUnknown("delta_heartbeat.waiting_millis", message.getWaitingMillis()),
+                                waitingCommits("delta_heartbeat.waiting_commits", kind, message.getWaitingCommits()),
                                 nonNegativeOrUnknown(
                                         "delta_heartbeat.last_request_millis", message.getLastRequestMillis())));
     }
@@ -193,6 +194,7 @@ public final class MessageDecoder {
                         (int) nonNegativeOrUnknown("report.sync_replicas", message.getSyncReplicas()),
                         (int) nonNegative("report.required_acks", message.getRequiredAcks()),
                         nonNegativeOrUnknown("report.waiting_millis", message.getWaitingMillis()),
+                        waitingCommits("report.waiting_commits", kind, message.getWaitingCommits()),
                         message.hasReplicas() ? replicas(message.getReplicas()) : ReplicaConnections.UNKNOWN),
                 new MemberReport.DataStatus(
                         message.getHistoryComplete(),
@@ -471,6 +473,16 @@ public final class MessageDecoder {
         if (count > WireLimits.MAX_PEERS) {
             throw new WireException(field, count + " members", "at most " + WireLimits.MAX_PEERS);
         }
+    }
+
+    private String waitingCommits(String field, PositionKind kind, String text) throws WireException {
+        if (text.isEmpty()) {
+            return text;
+        }
+        if (!kind.gtidBased()) {
+            throw new WireException(field, "present", "empty for " + kind);
+        }
+        return position(field, kind, text);
     }
 
     private String position(String field, PositionKind kind, String text) throws WireException {

@@ -90,6 +90,7 @@ public final class MessageEncoder {
                 .setLagMillis(report.lagMillis())
                 .setSourceLastSeenMillis(report.sourceLastSeenMillis())
                 .setWaitingMillis(report.waitingMillis())
+                .setWaitingCommits(report.ackStatus().waitingCommits())
                 .setLastRequestMillis(report.peerLeaseStatus().lastRequestMillis());
         if (!report.applied().equals(report.received())) {
             message.setApplied(report.applied());
@@ -227,6 +228,7 @@ public final class MessageEncoder {
                 .setSyncReplicas(report.syncReplicas())
                 .setRequiredAcks(report.requiredAcks())
                 .setWaitingMillis(report.waitingMillis())
+                .setWaitingCommits(report.ackStatus().waitingCommits())
                 .setHistoryComplete(report.historyComplete())
                 .setPriority(report.priority())
                 .setPeerLeaseStatus(encode(report.peerLeaseStatus()))

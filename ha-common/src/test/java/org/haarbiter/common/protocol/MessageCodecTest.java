@@ -70,6 +70,7 @@ class MessageCodecTest {
                         -1,
                         0,
                         -1,
+                        "",
                         ReplicaConnections.of(
                                 1,
                                 List.of(

@@ -514,7 +514,7 @@ class LinkTest {
                 first.session(),
                 2,
                 1,
-                first.report().withProgress(first.report().received(), "", 7, 8, 9, 10));
+                first.report().withProgress(first.report().received(), "", 7, 8, 9, "", 10));
         LinkFrame delta = Objects.requireNonNull(MessageEncoder.delta(second, first));
         assertThat(delta.getSerializedSize())
                 .isLessThan(MessageEncoder.frame(second).getSerializedSize() / 2);

@@ -13,7 +13,6 @@ import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerChange.Purpose;
-import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.WindowedMax;
 import org.haarbiter.master.core.observed.EpochReports;
 import org.haarbiter.master.core.observed.GroupSnapshot;
@@ -127,7 +126,7 @@ final class GroupTracker {
         this.heartbeatTimeoutNanos = Timeouts.nanos(timeouts.heartbeatTimeoutMillis());
         this.longCommitWaitMillis = timeouts.waits().syncReplicaTimeoutMillis() / 2;
         this.backoff = new EvaluationBackoff(name, heartbeatTimeoutNanos);
-        this.highWaterMarks = new HighWaterMarks(heartbeatTimeoutNanos, history);
+        this.highWaterMarks = new HighWaterMarks(heartbeatTimeoutNanos);
         this.writeAvailability = new WriteAvailabilityTracker(heartbeatTimeoutNanos);
     }
 
@@ -275,10 +274,9 @@ final class GroupTracker {
                 && !latest.lostAppliedTransactions()) {
             history.add(
                     latest.probedNanos(),
-                    latest.received(),
-                    latest.report().received().length(),
-                    latest.report().state() != ServerState.RUNNING
-                            || latest.report().waitingMillis() != 0);
+                    latest.logged(),
+                    latest.report().received().length()
+                            + latest.report().ackStatus().waitingCommits().length());
         }
     }
 

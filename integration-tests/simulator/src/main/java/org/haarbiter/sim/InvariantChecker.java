@@ -49,6 +49,8 @@ final class InvariantChecker {
      */
     private static final long BOUND_SLACK_MILLIS = 1_200;
 
+    static final String UNDER_REPLICATED = "4 acknowledged writes stay replicated";
+
     static final String RESTORED_PROMOTED = "25 a restored member erases no replica";
     static final String CLONE_ACCEPTED = "26 a clone does not replace its original";
 
@@ -148,6 +150,11 @@ final class InvariantChecker {
 
         /** The primary of each epoch, according to the goals that agents accepted. */
         final TreeMap<Long, String> primaries = new TreeMap<>();
+
+        /** The latest acknowledged write of a lossless group; 0 for none. Replicas receive writes in order. */
+        long replicatedWrite;
+
+        long replicatedEpoch;
 
         boolean diverged;
         long lastAckNanos = Long.MIN_VALUE;
@@ -254,6 +261,7 @@ final class InvariantChecker {
         }
         if (oldGroup != null) {
             protectExternallyAcked(history, entry, oldGroup);
+            checkStaysReplicated(history, entry, oldGroup, newGroup);
         }
         if (entry instanceof PolicyEntries.RequiredAcksChanged
                 && oldGroup != null
@@ -303,6 +311,41 @@ final class InvariantChecker {
         }
     }
 
+    /**
+     * Checks that an entry keeps what the lossless proof relies on: every acknowledged write is on W in-sync replicas, or
+     * within the minimum position. A violation loses a write only if the right servers fail next.
+     */
+    private void checkStaysReplicated(GroupHistory history, LogEntry entry, Group before, Group after) {
+        long write = history.replicatedWrite;
+        if (write != 0
+                && history.replicatedEpoch == after.epoch()
+                && before.epoch() == after.epoch()
+                && isReplicated(before, write)
+                && !isReplicated(after, write)) {
+            throw violation(
+                    UNDER_REPLICATED,
+                    "after " + World.describe(entry) + ", fewer than " + after.requiredAcks()
+                            + " in-sync replicas have received " + SimServer.format(write));
+        }
+    }
+
+    private boolean isReplicated(Group group, long write) {
+        SimGroup servers = simGroup(group);
+        return servers.server(group.primary()).includes(group.parsedMinPosition(), write)
+                || group.replicas().stream()
+                                .filter(replica ->
+                                        servers.server(replica.name()).hasReceived(write))
+                                .count()
+                        >= group.requiredAcks();
+    }
+
+    private SimGroup simGroup(Group group) {
+        return world.groups.stream()
+                .filter(candidate -> candidate.name.equals(group.name()))
+                .findFirst()
+                .orElseThrow();
+    }
+
     /** Records the primary's latest report at the time the leader proposed an entry. */
     void onProposed(SimMaster leader, LogEntry entry) {
         Group group = world.identifiesReplicas ? leader.arbiter().state().group(entry.group()) : null;
@@ -343,11 +386,7 @@ final class InvariantChecker {
         } else if (entry instanceof PolicyEntries.UnmanagedAcksChanged changed
                 && changed.clients().isEmpty()
                 && report != null) {
-            SimServer primary = world.groups.stream()
-                    .filter(group -> group.name.equals(oldGroup.name()))
-                    .findFirst()
-                    .orElseThrow()
-                    .server(oldGroup.primary());
+            SimServer primary = simGroup(oldGroup).server(oldGroup.primary());
             List<Long> reported = history.externallyAcked.stream()
                     .filter(transaction -> primary.includes(report.received(), transaction))
                     .toList();
@@ -711,6 +750,8 @@ final class InvariantChecker {
         }
         if (lossless && (epoch >= history.lossEpoch)) {
             history.ackedWrites.add(transaction);
+            history.replicatedWrite = server.semiSyncTampered ? 0 : transaction;
+            history.replicatedEpoch = epoch;
             if (server.semiSyncTampered) {
                 history.writesWithoutAck
                         .computeIfAbsent(server.name, name -> new ArrayList<>())

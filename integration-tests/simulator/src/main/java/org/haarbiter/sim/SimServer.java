@@ -53,7 +53,6 @@ final class SimServer extends SimProcess {
         boolean resyncing;
 
         int sentIndex;
-        int ackedIndex;
 
         BinlogDump(SimServer replica) {
             this.replica = replica;
@@ -79,6 +78,10 @@ final class SimServer extends SimProcess {
     private final ArrayDeque<Long> relayLog = new ArrayDeque<>();
     private final BitSet[] stored;
     private final BitSet[] visible;
+
+    /** The transactions that a source has ever sent to this server, including those that it has lost since. */
+    private final BitSet[] everReceived;
+
     private final BitSet[] applied;
     /** The highest logged sequence number of each originating server, as in MariaDB's {@code gtid_binlog_state}. */
     private final int[] lastLogged;
@@ -109,6 +112,10 @@ final class SimServer extends SimProcess {
     private @Nullable BinlogDump dump;
     private long attempt;
     private final List<BinlogDump> dumps = new ArrayList<>();
+
+    /** The length of the log that each replica has acknowledged. An ack outlives its connection, as on MySQL. */
+    private final TreeMap<String, Integer> ackedLengths = new TreeMap<>();
+
     private long sourceLastSeenNanos = Long.MIN_VALUE;
     private boolean applying;
 
@@ -220,6 +227,7 @@ final class SimServer extends SimProcess {
         this.serverId = group.kind == PositionKind.MARIADB_GTID ? Integer.toString(number) : group.uuids[number];
         this.stored = newBitSets(servers);
         this.visible = newBitSets(servers);
+        this.everReceived = newBitSets(servers);
         this.applied = newBitSets(servers);
         this.lastLogged = new int[servers + 1];
     }
@@ -258,6 +266,11 @@ final class SimServer extends SimProcess {
 
     boolean contains(long transaction) {
         return stored[origin(transaction)].get(sequence(transaction));
+    }
+
+    /** True if the server has the transaction, or had received it before it lost data. */
+    boolean hasReceived(long transaction) {
+        return contains(transaction) || everReceived[origin(transaction)].get(sequence(transaction));
     }
 
     /** A transaction that this server has and {@code other} is missing; 0 if there is none. */
@@ -477,6 +490,7 @@ final class SimServer extends SimProcess {
         unacknowledgedAtCrash = pendingCommits.size();
         clientsConnected = false;
         pendingCommits.clear();
+        ackedLengths.clear();
         disconnectReplicas();
         disconnectReceiver();
         markExited();
@@ -649,10 +663,10 @@ final class SimServer extends SimProcess {
         while (connection.sentIndex < log.size() && replica.contains(log.get(connection.sentIndex))) {
             connection.sentIndex++;
         }
-        connection.ackedIndex = connection.sentIndex;
         dumps.add(connection);
+        int receivedLength = connection.sentIndex;
         push(connection);
-        commitAcknowledged();
+        onAck(connection, receivedLength);
     }
 
     /**
@@ -779,6 +793,7 @@ final class SimServer extends SimProcess {
         }
         stored[origin(transaction)].set(sequence(transaction));
         visible[origin(transaction)].set(sequence(transaction));
+        everReceived[origin(transaction)].set(sequence(transaction));
         lastStored = transaction;
         relayLog.add(transaction);
         applyLater();
@@ -852,7 +867,9 @@ final class SimServer extends SimProcess {
     // ---- replication: source side
 
     private void onAck(BinlogDump from, int index) {
-        from.ackedIndex = Math.max(from.ackedIndex, index);
+        if (from.semiSync) {
+            ackedLengths.merge(from.replica.name, index, Math::max);
+        }
         commitAcknowledged();
     }
 
@@ -860,10 +877,8 @@ final class SimServer extends SimProcess {
         while (!pendingCommits.isEmpty()) {
             PendingCommit first = pendingCommits.peek();
             // A replica that has reconnected counts once, because the server tracks acks by server ID.
-            long acks = dumps.stream()
-                    .filter(d -> d.semiSync && d.ackedIndex > first.index())
-                    .map(d -> d.replica)
-                    .distinct()
+            long acks = ackedLengths.values().stream()
+                    .filter(length -> length > first.index())
                     .count();
             boolean ackedByMembers = acks >= requiredAcks;
             if (!ackedByMembers && acks + (first.index() < externalAckedIndex ? 1 : 0) < requiredAcks) {
@@ -1239,6 +1254,14 @@ final class SimServer extends SimProcess {
                         : mariadbGtids() + ",0-" + format(lastStored).replace(':', '-');
     }
 
+    /** MySQL's {@code gtid_owned}. */
+    private String waitingCommitsText() {
+        return !isMysql() || pendingCommits.isEmpty()
+                ? ""
+                : group.uuids[number] + ":" + sequence(pendingCommits.getFirst().transaction()) + "-"
+                        + sequence(pendingCommits.getLast().transaction());
+    }
+
     private String mariadbGtids() {
         StringBuilder text = new StringBuilder();
         for (int i = 0; i < lastLogged.length; i++) {
@@ -1303,6 +1326,7 @@ final class SimServer extends SimProcess {
                                                                 .getFirst()
                                                                 .sinceNanos()))
                                         / 1_000_000,
+                        waitingCommitsText(),
                         replicaConnections()),
                 semiSync,
                 List.of(),

@@ -396,15 +396,17 @@ final class MutantCatalog {
                     "if (primary == null || !primary.isFenced(group.epoch())) {",
                     "if (primary == null) {",
                     12_000),
-            new Mutant(
+            mutant(
                     "a dead replica is marked out of sync while no other replica has the writes that it acknowledged",
                     master("rules/MembershipRules"),
-                    List.of(
-                            "&& snapshot.hasCaughtUpSince(exitedNanos, lastReport);",
-                            "&& snapshot.probedAfter(exitedNanos, primary);",
-                            "&& !snapshot.mayLackPartlyAckedCommit(exitedNanos, lastReport)",
-                            ""),
-                    1,
+                    "other -> snapshot.hasCaughtUpSince(exitedNanos, other),",
+                    "other -> true,",
+                    12_000),
+            mutant(
+                    "a dead replica is marked out of sync although too few of the others have its writes",
+                    master("rules/MembershipRules"),
+                    "&& holders >= group.requiredAcks()",
+                    "&& holders >= 0",
                     12_000),
             mutant(
                     "an unsealed replica stays in sync after a failover",

@@ -149,6 +149,7 @@ public final class MariadbEngine extends SqlEngine {
                 rows.text(0, 1),
                 rows.text(0, 2).equals("0"),
                 preparer().unloggedGtids().correct(union(parse(rows.text(0, 3)), parse(rows.text(0, 4)))),
+                "",
                 purged,
                 rows.text(0, 6));
     }
@@ -171,7 +172,7 @@ public final class MariadbEngine extends SqlEngine {
     }
 
     private static MariadbGtidSet union(Position a, Position b) {
-        return ((MariadbGtidSet) a).union((MariadbGtidSet) b);
+        return ((MariadbGtidSet) a).union(b);
     }
 
     @Override

@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.function.BooleanSupplier;
+import java.util.regex.Pattern;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.FollowRequest;
 import org.haarbiter.agent.engine.GracePeriod;
@@ -95,6 +96,8 @@ public final class MysqlEngine extends SqlEngine {
 
     private static final String MAX_ACK_TIMEOUT = "4294967295";
 
+    private static final Pattern OWNER_THREAD = Pattern.compile("#\\d+");
+
     private static final int OFFLINE_MODE = 3032;
     private static final int NOT_CONFIGURED = 1200;
     private static final int NO_SOURCE = 13117;
@@ -127,8 +130,9 @@ public final class MysqlEngine extends SqlEngine {
 
     @Override
     public String probeSql() {
-        return "SELECT @@server_uuid, @@version, @@global.read_only, @@global.offline_mode, @@global.gtid_executed,"
-                + " @@global.gtid_purged, @@thread_handling";
+        // A commit moves from gtid_owned to gtid_executed, and the server reads them in this order, so none is missed.
+        return "SELECT @@server_uuid, @@version, @@global.read_only, @@global.offline_mode, @@global.gtid_owned,"
+                + " @@global.gtid_executed, @@global.gtid_purged, @@thread_handling";
     }
 
     @Override
@@ -138,9 +142,23 @@ public final class MysqlEngine extends SqlEngine {
                 rows.text(0, 0),
                 rows.text(0, 1),
                 writable,
-                MysqlGtidSet.parse(rows.text(0, 4)),
-                MysqlGtidSet.parse(rows.text(0, 5)).toString(),
-                rows.text(0, 6));
+                MysqlGtidSet.parse(rows.text(0, 5)),
+                ownCommits(rows.text(0, 4), rows.text(0, 0)),
+                MysqlGtidSet.parse(rows.text(0, 6)).toString(),
+                rows.text(0, 7));
+    }
+
+    /**
+     * The server's own GTIDs in a value of {@code gtid_owned}, such as {@code UUID:7#12:8#15}. It assigns those when it
+     * writes a commit to the binary log. An applier owns the others from the start of a transaction, and may roll it back.
+     */
+    static String ownCommits(String owned, String serverUuid) {
+        if (!owned.contains(serverUuid)) {
+            return "";
+        }
+        return MysqlGtidSet.parse(OWNER_THREAD.matcher(owned).replaceAll(""))
+                .guaranteedPart(List.of(serverUuid), MysqlGtidSet.parse(""))
+                .toString();
     }
 
     @Override
@@ -188,7 +206,7 @@ public final class MysqlEngine extends SqlEngine {
                 case "CONNECTING" -> ReplicaStatus.ReceiverState.CONNECTING;
                 default -> ReplicaStatus.ReceiverState.STOPPED;
             };
-            received = union(applied, channel.text(0, "RECEIVED_TRANSACTION_SET"));
+            received = applied.union(MysqlGtidSet.parse(channel.text(0, "RECEIVED_TRANSACTION_SET")));
         }
         boolean sourceEnabled = settings.text(0, "SOURCE_ENABLED").equals("1");
         boolean waitsForAcks = sourceEnabled
@@ -225,10 +243,6 @@ public final class MysqlEngine extends SqlEngine {
                         counters.number("Threads_connected", 0),
                         settings.number(0, "MAX_CONNECTIONS", Long.MAX_VALUE),
                         counters.number("Connection_errors_max_connections", 0)));
-    }
-
-    private static Position union(Position applied, String received) {
-        return ((MysqlGtidSet) applied).union(MysqlGtidSet.parse(received));
     }
 
     @Override

@@ -273,6 +273,7 @@ final class SqlObserver implements AutoCloseable {
                                 status == null ? -1 : status.semiSync().syncReplicas(),
                                 status == null ? 0 : status.semiSync().requiredAcks(),
                                 waitingMillis,
+                                probe.waitingCommits(),
                                 status == null ? ReplicaConnections.UNKNOWN : replicaReader.last()),
                         status != null && status.semiSync().replicaEnabled(),
                         problems)

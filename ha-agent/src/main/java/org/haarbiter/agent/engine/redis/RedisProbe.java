@@ -230,6 +230,7 @@ final class RedisProbe extends RedisServerProbe {
                         info.syncReplicaCount(maxLagSeconds),
                         config == null ? 0 : config.requiredAcks(),
                         0,
+                        "",
                         info.replicas(maxLagSeconds)),
                 sendsAcks,
                 problems,

@@ -50,10 +50,11 @@ public final class MariadbGtidSet implements Position {
     }
 
     /** The union of both positions: for each domain and server the newer GTID of the two. */
-    public MariadbGtidSet union(MariadbGtidSet other) {
+    @Override
+    public MariadbGtidSet union(Position other) {
         TreeMap<Long, TreeMap<Long, Long>> union = new TreeMap<>();
         sequences.forEach((domain, servers) -> union.put(domain, new TreeMap<>(servers)));
-        other.sequences.forEach((domain, servers) -> {
+        cast(other).sequences.forEach((domain, servers) -> {
             TreeMap<Long, Long> ownServers = union.computeIfAbsent(domain, d -> new TreeMap<>());
             servers.forEach((server, sequence) -> ownServers.merge(server, sequence, Math::max));
         });

@@ -199,10 +199,11 @@ public final class MysqlGtidSet implements Position {
         return false;
     }
 
-    /** Returns the union of both sets. */
-    public MysqlGtidSet union(MysqlGtidSet other) {
+    @Override
+    public MysqlGtidSet union(Position other) {
         TreeMap<String, List<Range>> union = new TreeMap<>(sources());
-        other.sources()
+        cast(other)
+                .sources()
                 .forEach((source, ranges) -> union.merge(source, ranges, (ownRanges, otherRanges) -> {
                     List<Range> combined = new ArrayList<>(ownRanges);
                     combined.addAll(otherRanges);
@@ -228,9 +229,7 @@ public final class MysqlGtidSet implements Position {
 
     @Override
     public MysqlGtidSet minus(Position other) {
-        if (!(other instanceof MysqlGtidSet otherSet)) {
-            throw new IllegalArgumentException("cannot compare a MySQL GTID set with '" + other + "'");
-        }
+        MysqlGtidSet otherSet = cast(other);
         TreeMap<String, List<Range>> difference = new TreeMap<>();
         sources().forEach((source, ranges) -> {
             List<Range> remaining = subtract(ranges, otherSet.sources().getOrDefault(source, List.of()));
@@ -254,6 +253,13 @@ public final class MysqlGtidSet implements Position {
             foreign.keySet().removeIf(source -> source.startsWith(uuid));
         }
         return minus(new MysqlGtidSet(foreign));
+    }
+
+    private static MysqlGtidSet cast(Position other) {
+        if (other instanceof MysqlGtidSet set) {
+            return set;
+        }
+        throw new IllegalArgumentException("cannot compare a MySQL GTID set with '" + other + "'");
     }
 
     private static List<Range> subtract(List<Range> ranges, List<Range> holes) {

@@ -99,6 +99,15 @@ public sealed interface Position permits MysqlGtidSet, MariadbGtidSet, Replicati
         throw new IllegalArgumentException("cannot intersect '" + this + "' (must be a GTID set)");
     }
 
+    /**
+     * The transactions of both histories. Only GTID sets can express that.
+     *
+     * @throws IllegalArgumentException if either is not a GTID set, or the other is of a different kind
+     */
+    default Position union(Position other) {
+        throw new IllegalArgumentException("cannot extend '" + this + "' (must be a GTID set)");
+    }
+
     /** Whether the history is empty. */
     boolean isEmpty();
 

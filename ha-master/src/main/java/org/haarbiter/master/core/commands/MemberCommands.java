@@ -80,14 +80,11 @@ final class MemberCommands {
             }
             // The probe that notices a disconnect has read the position earlier.
             long disconnectedNanos = primary.since().syncReplicasNanos();
-            if (!snapshot.probedAfter(disconnectedNanos, primary)
-                    || snapshot.mayLackPartlyAckedCommit(disconnectedNanos, primary)) {
-                return CommandOutcome.rejected(
-                        name + " cannot be removed yet: it may have acknowledged a commit that is still waiting on "
-                                + group.primary()
-                                + " (retry in a few seconds; if writes stay blocked, start or add a replica first)");
+            if (!snapshot.probedAfter(disconnectedNanos, primary)) {
+                return CommandOutcome.rejected(name + " cannot be removed yet: the sync replicas of " + group.primary()
+                        + " have just changed (retry in a second)");
             }
-            minPosition = primary.report().received();
+            minPosition = primary.logged().toString();
         }
         return CommandOutcome.accepted(
                 new MemberEntries.MemberRemoved(

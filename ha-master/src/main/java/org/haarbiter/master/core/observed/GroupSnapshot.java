@@ -236,42 +236,21 @@ public record GroupSnapshot(
     }
 
     /**
-     * True if the replica has received a position that the primary had at or after this time. It need not be the latest one:
-     * under continuous writes, the reports of a distant replica may never reach that. An earlier position counts only
-     * if it contains the commits that were waiting for acks (see {@link PositionHistory}).
+     * True if the replica has received every write that a replica can have acknowledged by this time: all that the
+     * primary had {@linkplain ReceivedReport#logged logged} at a later probe. That need not be the latest probe: under
+     * continuous writes, the reports of a distant replica may never reach that.
      */
     public boolean hasCaughtUpSince(long nanos, ReceivedReport replica) {
         ReceivedReport primary = reportOf(adopted().primary());
-        return primary != null
-                && probedAfter(nanos, primary)
-                && (replica.received().covers(primary.received()) || coversWaitingCommits(nanos, primary, replica));
-    }
-
-    /**
-     * True if the member may lack a commit that had some of its acks at this time, even if it has the primary's position.
-     * MySQL omits such a commit from its position, and still counts the ack of a replica that has disconnected since.
-     */
-    public boolean mayLackPartlyAckedCommit(long nanos, ReceivedReport member) {
-        ReceivedReport primary = reportOf(adopted().primary());
-        if (primary == null) {
-            return true;
-        }
-        if (adopted().positionKind().maxRequiredAcks() <= 1) {
+        if (primary == null || !probedAfter(nanos, primary)) {
             return false;
         }
-        boolean firstAckCompletes = reportedInCurrentTerm(primary) && primary.firstAckCompletesCommits();
-        return !(firstAckCompletes && member.received().covers(adopted().committedPart(primary.received())))
-                && !coversWaitingCommits(nanos, primary, member);
-    }
-
-    /** The history counts only from the last change of the primary's term, process, epoch or sync replicas. */
-    private boolean coversWaitingCommits(long nanos, ReceivedReport primary, ReceivedReport replica) {
+        // The history counts only from the last change of the primary's term, process, epoch or sync replicas.
         long unchangedSinceNanos = Math.max(
                 Math.max(primary.since().termNanos(), writableSinceNanos()),
                 Math.max(primary.since().stateNanos(), primary.since().syncReplicasNanos()));
-        return reportedInCurrentTerm(primary)
-                && positions.caughtUpWithWaitingCommitsNanos(replica.received())
-                        >= Math.max(nanos, unchangedSinceNanos);
+        return replica.received().covers(primary.logged())
+                || positions.caughtUpNanos(replica.received()) >= Math.max(nanos, unchangedSinceNanos);
     }
 
     /** True if the member is fresh and in this state. */

@@ -47,14 +47,12 @@ public final class HighWaterMarks {
 
     private final TreeMap<String, TrackedMember> members = new TreeMap<>();
     private final long heartbeatTimeoutNanos;
-    private final PositionHistory primaryPositions;
 
     /** When a primary was last seen to advance. A mark that is much older says nothing about what its member acknowledged since. */
     private long lastWriteNanos = Long.MIN_VALUE;
 
-    public HighWaterMarks(long heartbeatTimeoutNanos, PositionHistory primaryPositions) {
+    public HighWaterMarks(long heartbeatTimeoutNanos) {
         this.heartbeatTimeoutNanos = heartbeatTimeoutNanos;
-        this.primaryPositions = primaryPositions;
     }
 
     /**
@@ -185,10 +183,7 @@ public final class HighWaterMarks {
                 && primary.report().writableEpoch() == group.epoch()
                 && primary.missedMark() == null
                 && primary.probedNanos() >= belowSince
-                // The member may have acknowledged a commit that still waits for another ack.
-                && (primary.firstAckCompletesCommits()
-                        || primaryPositions.caughtUpWithWaitingCommitsNanos(received.received()) >= belowSince)
-                && received.received().covers(primary.received());
+                && received.received().covers(primary.logged());
     }
 
     /** Discards a member's mark. */

@@ -297,11 +297,14 @@ public record ReceivedReport(
     }
 
     /**
-     * True if no commit on this primary waits for a second ack. Lowering the required acks completes such commits, but
-     * only a later probe has them in its position.
+     * The transactions that this primary had written to its log when it was probed, whether their commits had completed
+     * or not. No replica can have acknowledged any other write of this server before that probe.
      */
-    boolean firstAckCompletesCommits() {
-        return report.requiredAcks() <= 1 && probedNanos >= since.requiredAcksNanos();
+    public Position logged() {
+        String waiting = report.ackStatus().waitingCommits();
+        return waiting.isEmpty()
+                ? received
+                : received.union(report.positionKind().parse(waiting));
     }
 
     private static boolean hasTooFewSyncReplicas(MemberReport report) {

@@ -1,6 +1,7 @@
 package org.haarbiter.master.core.rules;
 
 import java.util.List;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.Problem;
@@ -37,28 +38,18 @@ final class MembershipRules {
                     || LosslessProof.mayBeClone(snapshot, deadReport)) {
                 continue;
             }
-            // Other dead replicas have nothing that the remaining ones are missing.
-            List<Member> others = group.replicas().stream()
-                    .filter(m -> !snapshot.isInState(ServerState.DEAD, m.name()))
-                    .toList();
             // Compare with a probe of the primary after the exit. By then the dead replica's connection was closed and
             // its last acks had arrived, so that position includes everything it acknowledged.
             long exitedNanos = deadReport.since().stateNanos();
             boolean covered = primary != null
-                    && (group.durability() != Durability.LOSSLESS
-                            || primary.report().syncReplicas() <= others.size())
                     && snapshot.isInState(ServerState.RUNNING, group.primary())
                     && primary.report().writableEpoch() == group.epoch()
-                    && !others.isEmpty()
-                    && others.stream().allMatch(m -> {
-                        ReceivedReport lastReport = snapshot.reportOf(m.name());
-                        return lastReport != null
-                                && snapshot.isInState(ServerState.RUNNING, m.name())
-                                && snapshot.probedAfter(exitedNanos, lastReport)
-                                && lastReport.report().receiving()
-                                && !snapshot.mayLackPartlyAckedCommit(exitedNanos, lastReport)
-                                && snapshot.hasCaughtUpSince(exitedNanos, lastReport);
-                    });
+                    && mayStopCounting(
+                            snapshot,
+                            replica.name(),
+                            other -> snapshot.hasCaughtUpSince(exitedNanos, other),
+                            live -> snapshot.probedAfter(exitedNanos, live)
+                                    && live.report().receiving());
             if (covered) {
                 return new Fire(
                         new MemberOutOfSync(
@@ -132,38 +123,65 @@ final class MembershipRules {
     }
 
     /**
-     * True if all other live replicas have everything that this one may have acknowledged, and the primary no longer
-     * counts it.
+     * True if a replica that acknowledges nothing any more may stop counting. The lossless proof needs every
+     * acknowledged write on W of the replicas that count, so W others must have what this one may have acknowledged.
+     * Those that have exited count too: after a restart they would be sealed with what they have. All live ones must
+     * have it, so that each of them can be promoted.
+     *
+     * @param hasItsWrites tests whether another replica has everything that this one may have acknowledged
+     * @param isCurrent a further condition on the report of each live replica
      */
+    private static boolean mayStopCounting(
+            GroupSnapshot snapshot,
+            String name,
+            Predicate<ReceivedReport> hasItsWrites,
+            Predicate<ReceivedReport> isCurrent) {
+        Group group = snapshot.adopted();
+        int live = 0;
+        int holders = 0;
+        for (Member other : group.replicas()) {
+            if (other.name().equals(name)) {
+                continue;
+            }
+            ReceivedReport lastReport = snapshot.reportOf(other.name());
+            if (lastReport == null) {
+                return false;
+            }
+            if (snapshot.isInState(ServerState.DEAD, other.name())) {
+                holders += hasItsWrites.test(lastReport) ? 1 : 0;
+            } else if (snapshot.isInState(ServerState.RUNNING, other.name())
+                    && isCurrent.test(lastReport)
+                    && hasItsWrites.test(lastReport)) {
+                live++;
+                holders++;
+            } else {
+                return false;
+            }
+        }
+        ReceivedReport primary = snapshot.reportOf(group.primary());
+        return primary != null
+                && live > 0
+                && holders >= group.requiredAcks()
+                // It is not gone until the primary reports that; otherwise the lossless proof would miss its acks.
+                && (group.durability() != Durability.LOSSLESS
+                        || primary.report().syncReplicas() <= live);
+    }
+
+    /** {@link #mayStopCounting} for a running replica whose position is final. */
     private static boolean othersCover(GroupSnapshot snapshot, String name, ReceivedReport lastReport) {
         Group group = snapshot.adopted();
-        ReceivedReport primary = snapshot.reportOf(group.primary());
-        List<Member> others = group.replicas().stream()
-                .filter(m -> !m.name().equals(name) && !snapshot.isInState(ServerState.DEAD, m.name()))
-                .toList();
         HighWaterMarks.Mark mark = lastReport.missedMark();
         // A process that may have started from restored data does not show what earlier processes acknowledged.
         long startedNanos = lastReport.since().stateNanos();
-        return primary != null
-                && !LosslessProof.mayBeClone(snapshot, lastReport)
-                // It is not gone until the primary reports that; otherwise the lossless proof would miss its acks.
-                && (group.durability() != Durability.LOSSLESS
-                        || primary.report().syncReplicas() <= others.size())
-                && !others.isEmpty()
-                && others.stream().allMatch(m -> {
-                    ReceivedReport memberReport = snapshot.reportOf(m.name());
-                    return memberReport != null
-                            && snapshot.isInState(ServerState.RUNNING, m.name())
-                            && snapshot.reportedInCurrentTerm(memberReport)
-                            && memberReport.report().historyComplete()
-                            && (!lastReport.unverified()
-                                    || snapshot.hasCaughtUpSince(startedNanos, memberReport)
-                                    || memberReport.received().covers(group.committedPart(primary.received())))
-                            && !(lastReport.unverified()
-                                    && snapshot.mayLackPartlyAckedCommit(startedNanos, memberReport))
-                            && (mark == null || memberReport.received().covers(group.committedPart(mark.received())))
-                            && memberReport.received().covers(group.committedPart(lastReport.received()));
-                });
+        return !LosslessProof.mayBeClone(snapshot, lastReport)
+                && mayStopCounting(
+                        snapshot,
+                        name,
+                        other -> (!lastReport.unverified() || snapshot.hasCaughtUpSince(startedNanos, other))
+                                && (mark == null || other.received().covers(group.committedPart(mark.received())))
+                                && other.received().covers(group.committedPart(lastReport.received())),
+                        live -> snapshot.reportedInCurrentTerm(live)
+                                && live.report().historyComplete());
     }
 
     /**

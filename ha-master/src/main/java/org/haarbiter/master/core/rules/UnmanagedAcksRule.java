@@ -75,8 +75,6 @@ final class UnmanagedAcksRule {
                 || !snapshot.isInState(ServerState.RUNNING, group.primary())
                 || primary.report().writableEpoch() != group.epoch()
                 || !primary.report().ackStatus().replicas().known()
-                // A waiting commit may have one of its acks from outside, and is not in the position yet.
-                || primary.report().waitingMillis() > 0
                 || !snapshot.probedAfter(primary.since().syncReplicasNanos() + SETTLE_NANOS, primary)) {
             return false;
         }
@@ -84,8 +82,7 @@ final class UnmanagedAcksRule {
                 .map(replica -> snapshot.reportOf(replica.name()))
                 .filter(replica -> replica != null
                         && replica.report().receiving()
-                        && !snapshot.mayLackPartlyAckedCommit(primary.since().syncReplicasNanos(), replica)
-                        && replica.received().covers(primary.received()))
+                        && replica.received().covers(primary.logged()))
                 .count();
         return caughtUp >= group.requiredAcks();
     }

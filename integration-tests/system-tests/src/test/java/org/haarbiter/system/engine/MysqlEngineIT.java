@@ -14,9 +14,11 @@ import java.nio.file.Path;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.sql.Statement;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.FutureTask;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -61,6 +63,29 @@ class MysqlEngineIT extends SqlContract {
                     "SET GLOBAL super_read_only=1");
         }
         return group;
+    }
+
+    /** The masters rely on this when a replica stops counting, and when the required acks are raised. */
+    @Test
+    void reportsEveryWaitingCommitAndNoKillCompletesOne() throws Exception {
+        startNodes(1);
+        EngineNode<SqlServer> primary = nodes.get(0);
+        primary.engine.promote(new PromoteRequest(1, "", 1), () -> true, EngineNode.TIMEOUT);
+        String applied = primary.probe().applied();
+        List<CompletableFuture<Void>> writes = new ArrayList<>();
+        for (int id = 1; id <= 5; id++) {
+            String insert = "INSERT INTO app.writes VALUES (" + id + ")";
+            writes.add(CompletableFuture.runAsync(() -> execute(primary, insert), task -> new Thread(task).start()));
+            primary.await(
+                    id + " waiting commits",
+                    obs -> position(primary, obs.ackStatus().waitingCommits()).transactions() == writes.size());
+        }
+        primary.server.executeAsRoot("KILL QUERY "
+                + query(primary, "SELECT ID FROM information_schema.PROCESSLIST WHERE INFO LIKE 'INSERT%(1)'"));
+        long cancelledMillis = primary.probe().waitingMillis();
+        Observation later = primary.await("a further second", obs -> obs.waitingMillis() > cancelledMillis + 1_000);
+        assertThat(later.applied()).isEqualTo(applied);
+        assertThat(writes).noneMatch(CompletableFuture::isDone);
     }
 
     /** A prepared XA transaction locks its tables, which the clone must drop. */

@@ -149,7 +149,6 @@ class SqlAdoptionIT {
                 .executeAsRoot(
                         "SET PERSIST read_only=OFF",
                         "SET PERSIST sync_binlog=0",
-                        "SET PERSIST binlog_order_commits=OFF",
                         "CREATE TABLE app.legacy (id INT) ENGINE=MyISAM");
         List<Map<String, String>> before = snapshots();
         try (StickyWriter writer = startAgentsAndWriter()) {

@@ -217,7 +217,7 @@ public final class FakeAgent implements LinkClientListener {
         MemberReport base = lastReport == null || lostAtLastReport != groupState.lostMembers.size()
                 ? report(replicating)
                 : lastReport;
-        lastReport = base.withProgress(position, position, 0, replicating ? 10 : -1, 0, -1);
+        lastReport = base.withProgress(position, position, 0, replicating ? 10 : -1, 0, "", -1);
         lostAtLastReport = groupState.lostMembers.size();
         sentNanos[(int) (++sequence % SEND_TIME_SLOTS)] = System.nanoTime();
         LinkClient.sendToAll(targets, new Heartbeat(session, sequence, respondedSequence, lastReport));

@@ -40,12 +40,6 @@ public record RequiredSetting(String name, String value, Method method, boolean 
                     "The agent cannot see replication filters and locks."),
             new RequiredSetting("innodb_flush_log_at_trx_commit", "1", Method.ONLINE, true, LOSES_WRITES),
             new RequiredSetting(
-                    "binlog_order_commits",
-                    "ON",
-                    Method.ONLINE,
-                    true,
-                    "A failover can lose writes that a failed replica acknowledged."),
-            new RequiredSetting(
                     "relay_log_recovery",
                     "OFF",
                     Method.RESTART,
