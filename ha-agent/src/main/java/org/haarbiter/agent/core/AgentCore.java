@@ -261,7 +261,10 @@ public final class AgentCore {
         Observation last = lastObservation;
         return last != null
                 && last.server().equals(observation.server())
-                && last.rebuilding() == observation.rebuilding();
+                && last.rebuilding() == observation.rebuilding()
+                && last.ackStatus()
+                        .cancelledUpTo()
+                        .equals(observation.ackStatus().cancelledUpTo());
     }
 
     private boolean isSteady() {
@@ -664,6 +667,7 @@ public final class AgentCore {
                         reconciler.requiredAcks(server, probes.fullResponseNanos()),
                         server.waitingMillis(),
                         server.ackStatus().waitingCommits(),
+                        server.ackStatus().cancelledUpTo(),
                         server.ackStatus().replicas()),
                 new MemberReport.DataStatus(
                         completeness.isComplete() && !rebuilding,

@@ -36,6 +36,9 @@ final class LastReport {
                 || before.writable() != current.writable()
                 || before.receiving() != current.receiving()
                 || before.requiredAcks() != current.requiredAcks()
+                || !before.ackStatus()
+                        .cancelledUpTo()
+                        .equals(current.ackStatus().cancelledUpTo())
                 || before.rebuilding() != current.rebuilding()
                 || (positionAwaited
                         && (!before.received().equals(current.received())

@@ -170,7 +170,12 @@ final class AgentWarmup {
                         new ServerStatus(ServerState.RUNNING, "", NAME, NAME, "1", source == null),
                         new ReplicationStatus(source, receiving, true, POSITION, POSITION, 0, 0),
                         new AckStatus(
-                                2, source == null ? 1 : 0, 0, "", ReplicaConnections.of(2, List.of(replica, replica))),
+                                2,
+                                source == null ? 1 : 0,
+                                0,
+                                "",
+                                "",
+                                ReplicaConnections.of(2, List.of(replica, replica))),
                         true,
                         List.of(Problem.warning(ProblemCode.REPLICATION_ERROR, "A warm-up.", "")))
                 .withEligibility(Eligibility.UNKNOWN.withConfig(new ConfigSnapshot(NAME, values, values)));

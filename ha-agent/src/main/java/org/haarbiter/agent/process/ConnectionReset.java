@@ -134,7 +134,7 @@ public final class ConnectionReset implements AutoCloseable {
                 return ProcessTable.isInContainer()
                         ? cannotReset(
                                         "it lacks CAP_NET_ADMIN",
-                                        "This is expected in a container, and does not affect safety.")
+                                        "This is expected in a container. On MariaDB, a query timeout can then complete a commit without its ack.")
                                 .withSeverity(Severity.INFO)
                         : cannotReset(
                                 "it lacks CAP_NET_ADMIN",
@@ -252,7 +252,7 @@ public final class ConnectionReset implements AutoCloseable {
             return -1;
         }
         try {
-            find(false);
+            find(false, 0);
             return foundCount;
         } catch (LastErrorException e) {
             return -1;
@@ -262,6 +262,19 @@ public final class ConnectionReset implements AutoCloseable {
     /** Resets all connections to the server's port and address. Returns their number; -1 if they cannot be reset. */
     public int reset() {
         return reset(false, () -> true);
+    }
+
+    /** Resets the connections to the server from this port of any client. Returns their number; -1 if they cannot be reset. */
+    public synchronized int resetClient(int clientPort) {
+        if (unavailable != null || fd < 0) {
+            return -1;
+        }
+        try {
+            find(false, clientPort);
+            return destroyFound();
+        } catch (LastErrorException e) {
+            return -1;
+        }
     }
 
     /**
@@ -277,7 +290,7 @@ public final class ConnectionReset implements AutoCloseable {
             return -1;
         }
         try {
-            find(withListeners);
+            find(withListeners, 0);
             if (!exiting.getAsBoolean()) {
                 // The process has fully exited, so all its sockets are closed.
                 return 0;
@@ -303,7 +316,8 @@ public final class ConnectionReset implements AutoCloseable {
         return destroyed;
     }
 
-    private void find(boolean withListeners) {
+    /** Client port 0 matches any. */
+    private void find(boolean withListeners, int clientPort) {
         foundCount = 0;
         wildcardIpv4 = false;
         wildcardIpv6 = false;
@@ -311,10 +325,16 @@ public final class ConnectionReset implements AutoCloseable {
         includeListeners = withListeners;
         discardResponses();
         // The kernel dumps listeners first, so a wildcard listener is known before its connections are matched.
-        find(AF_INET, OPEN_STATES | 1 << LISTEN_STATE, port, 0);
+        if (clientPort == 0) {
+            find(AF_INET, OPEN_STATES | 1 << LISTEN_STATE, port, 0);
+        } else {
+            // It omits them from a dump with a remote port.
+            find(AF_INET, 1 << LISTEN_STATE, port, 0);
+            find(AF_INET, OPEN_STATES, port, clientPort);
+        }
         find(AF_INET6, 1 << LISTEN_STATE, port, 0);
         if (hasIpv6Listener) {
-            find(AF_INET6, OPEN_STATES, port, 0);
+            find(AF_INET6, OPEN_STATES, port, clientPort);
         }
     }
 

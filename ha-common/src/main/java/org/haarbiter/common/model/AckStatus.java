@@ -10,22 +10,29 @@ package org.haarbiter.common.model;
  * @param waitingCommits the server's own commits that have begun but are not in its position yet, as a GTID set. Replicas
  *     may already have received and acknowledged them. Empty for MariaDB, whose position includes such commits, and for
  *     engines whose commits do not wait
+ * @param cancelledUpTo a position that contains every commit that the server has completed without the required acks,
+ *     as MariaDB does when a client cancels one; empty if there is none. It is reported until the server is a replica
  * @param replicas the connections that may acknowledge
  */
 public record AckStatus(
-        int syncReplicas, int requiredAcks, long waitingMillis, String waitingCommits, ReplicaConnections replicas) {
+        int syncReplicas,
+        int requiredAcks,
+        long waitingMillis,
+        String waitingCommits,
+        String cancelledUpTo,
+        ReplicaConnections replicas) {
     /** Nothing is known. */
     public static final AckStatus UNKNOWN = new AckStatus(-1, 0, -1);
 
     /** Creates a value whose connections are unknown. */
     public AckStatus(int syncReplicas, int requiredAcks, long waitingMillis) {
-        this(syncReplicas, requiredAcks, waitingMillis, "", ReplicaConnections.UNKNOWN);
+        this(syncReplicas, requiredAcks, waitingMillis, "", "", ReplicaConnections.UNKNOWN);
     }
 
     /** A copy with these waiting commits. */
     public AckStatus withWaiting(long millis, String commits) {
         return millis == waitingMillis && commits.equals(waitingCommits)
                 ? this
-                : new AckStatus(syncReplicas, requiredAcks, millis, commits, replicas);
+                : new AckStatus(syncReplicas, requiredAcks, millis, commits, cancelledUpTo, replicas);
     }
 }

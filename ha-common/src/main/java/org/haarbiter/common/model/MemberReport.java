@@ -249,6 +249,7 @@ public record MemberReport(
                 && Objects.equals(epochs, other.epochs)
                 && syncReplicas() == other.syncReplicas()
                 && requiredAcks() == other.requiredAcks()
+                && ackStatus.cancelledUpTo().equals(other.ackStatus.cancelledUpTo())
                 && ackStatus.replicas().equals(other.ackStatus.replicas())
                 && Objects.equals(data, other.data)
                 && priority == other.priority

@@ -110,7 +110,7 @@ public final class MessageDecoder {
                                 nonNegativeOrUnknown(
                                         "delta_heartbeat.source_last_seen_millis", message.getSourceLastSeenMillis()),
                                 nonNegativeOrUnknown("delta_heartbeat.waiting_millis", message.getWaitingMillis()),
-                                waitingCommits("delta_heartbeat.waiting_commits", kind, message.getWaitingCommits()),
+                                gtidSet("delta_heartbeat.waiting_commits", kind, message.getWaitingCommits()),
                                 nonNegativeOrUnknown(
                                         "delta_heartbeat.last_request_millis", message.getLastRequestMillis())));
     }
@@ -194,7 +194,8 @@ public final class MessageDecoder {
                         (int) nonNegativeOrUnknown("report.sync_replicas", message.getSyncReplicas()),
                         (int) nonNegative("report.required_acks", message.getRequiredAcks()),
                         nonNegativeOrUnknown("report.waiting_millis", message.getWaitingMillis()),
-                        waitingCommits("report.waiting_commits", kind, message.getWaitingCommits()),
+                        gtidSet("report.waiting_commits", kind, message.getWaitingCommits()),
+                        gtidSet("report.cancelled_up_to", kind, message.getCancelledUpTo()),
                         message.hasReplicas() ? replicas(message.getReplicas()) : ReplicaConnections.UNKNOWN),
                 new MemberReport.DataStatus(
                         message.getHistoryComplete(),
@@ -475,7 +476,7 @@ public final class MessageDecoder {
         }
     }
 
-    private String waitingCommits(String field, PositionKind kind, String text) throws WireException {
+    private String gtidSet(String field, PositionKind kind, String text) throws WireException {
         if (text.isEmpty()) {
             return text;
         }

@@ -229,6 +229,7 @@ public final class MessageEncoder {
                 .setRequiredAcks(report.requiredAcks())
                 .setWaitingMillis(report.waitingMillis())
                 .setWaitingCommits(report.ackStatus().waitingCommits())
+                .setCancelledUpTo(report.ackStatus().cancelledUpTo())
                 .setHistoryComplete(report.historyComplete())
                 .setPriority(report.priority())
                 .setPeerLeaseStatus(encode(report.peerLeaseStatus()))

@@ -71,6 +71,7 @@ class MessageCodecTest {
                         0,
                         -1,
                         "",
+                        "",
                         ReplicaConnections.of(
                                 1,
                                 List.of(

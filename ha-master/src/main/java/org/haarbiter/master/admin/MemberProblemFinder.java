@@ -464,6 +464,14 @@ final class MemberProblemFinder {
         }
         String message =
                 "The member has errant " + report.positionKind().unit() + " that " + primary + " lacks: " + extra + ".";
+        ReceivedReport primaryReport = reports.get(primary);
+        if (primaryReport != null && lastReport.hasCancelledCommitsMissingFrom(primaryReport)) {
+            return rebuildRemedy("To save them for review and rebuild the member", report.member())
+                    .problem(
+                            ProblemCode.ERRANT_TRANSACTIONS,
+                            Severity.CRITICAL,
+                            message + " Some may be lost writes: they succeeded without an ack, because a client cancelled a commit.");
+        }
         return report.positionKind().resyncsAutomatically()
                         && adoptedGroup.policy().rebuild() == RebuildPolicy.AUTOMATIC
                         && adoptedGroup.members().containsKey(report.member())

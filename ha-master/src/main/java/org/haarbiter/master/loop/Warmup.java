@@ -239,6 +239,7 @@ public final class Warmup {
                                     Math.min(1, kind.maxRequiredAcks()),
                                     0,
                                     "",
+                                    "",
                                     ReplicaConnections.of(2, List.of(connection(2), connection(3)))),
                             new MemberReport.DataStatus(true, false, "", false),
                             100,

@@ -63,7 +63,7 @@ import org.junit.jupiter.api.Test;
 
 class StateCodecTest {
     /** The index of {@link DnsEntries.EndpointGroupSet} in the entry list. */
-    private static final int ENDPOINTS_SET_INDEX = 23;
+    private static final int ENDPOINTS_SET_INDEX = 24;
 
     private final StateCodec codec = new StateCodec();
 
@@ -122,6 +122,8 @@ class StateCodecTest {
                 new SwitchEntries.SwitchCompleted("g", 1, details, 2),
                 new DnsEntries.DnsPublished("g", 1, details, 3),
                 new MemberEntries.MemberJoined("g", 1, member("c", 3), "covered", "saved", 4),
+                new PolicyEntries.CommitsCancelled(
+                        "g", 1, "3e11fa47-71ca-11e1-9e33-c80aa9429562:1-7", "a session was killed", 5),
                 new PolicyEntries.UnmanagedAcksChanged("g", 1, "10.0.0.9", "it acknowledges", 5),
                 new PolicyEntries.RequiredAcksChanged("g", 1, 2, "said so", 5),
                 new PolicyEntries.Degraded("g", 1, "no replica is left", 5),

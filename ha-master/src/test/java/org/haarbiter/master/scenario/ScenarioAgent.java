@@ -41,7 +41,7 @@ final class ScenarioAgent {
             "state, detail, restart, session, connected, max-loss, unconfirmed, prior, slack, rolled-back, empty,"
                     + " accepts-reads, site, version, uncloned, maxmemory, over-maxmemory, engine, address, writable, source,"
                     + " probed, receiving, applying, source-last-seen, primary-unreachable-epoch, requested-lease, lag, received, applied, sealed-epoch, fenced-epoch,"
-                    + " accepted-epoch, writable-epoch, sync-replicas, connections, required-acks, commit-wait, waiting, problem-code,"
+                    + " accepted-epoch, writable-epoch, sync-replicas, connections, required-acks, commit-wait, waiting, cancelled, problem-code,"
                     + " history-complete, peer-listener, persisted-epoch, has-stamp, foreign-epoch, peer-lease-granted,"
                     + " rebuilding, errant, blocker, blocker-code, virtual-ip, unsupported, disk-full, warning, info, unreachable, denied, purged,"
                     + " elected-term, nodes, config-epoch, migrating, primaries, peer-lease-requested, electable, changes, task-error, source-resolves-to, priority";
@@ -88,6 +88,7 @@ final class ScenarioAgent {
     private int requiredAcks;
     private long waitingMillis;
     private String waitingCommits = "";
+    private String cancelledUpTo = "";
     private boolean historyComplete = true;
     private int priority = 100;
     private boolean acceptsPeerRequests;
@@ -292,6 +293,7 @@ final class ScenarioAgent {
             case "required-acks" -> requiredAcks = line.number(value, "a count");
             case "commit-wait" -> waitingMillis = line.millis(value, "a commit wait");
             case "waiting" -> waitingCommits = value.equals("none") ? "" : value;
+            case "cancelled" -> cancelledUpTo = value.equals("none") ? "" : value;
             case "history-complete" -> historyComplete = line.yesOrNo(value, setting);
             case "peer-listener" -> acceptsPeerRequests = line.yesOrNo(value, setting);
             case "persisted-epoch" -> rememberedEpoch = line.number(value, "an epoch");
@@ -500,6 +502,7 @@ final class ScenarioAgent {
                                         requiredAcks,
                                         waitingMillis,
                                         GtidShorthand.expand(waitingCommits),
+                                        GtidShorthand.expand(cancelledUpTo),
                                         connections == null
                                                 ? ReplicaConnections.UNKNOWN
                                                 : ReplicaConnections.of(syncReplicas, connections)),

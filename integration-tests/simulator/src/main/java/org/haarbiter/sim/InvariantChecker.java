@@ -156,6 +156,9 @@ final class InvariantChecker {
 
         long replicatedEpoch;
 
+        /** The writes that succeeded without an ack, because a client cancelled a commit. */
+        final List<Long> cancelled = new ArrayList<>();
+
         boolean diverged;
         long lastAckNanos = Long.MIN_VALUE;
 
@@ -260,6 +263,9 @@ final class InvariantChecker {
             world.count("data-loss-accepted");
         }
         if (oldGroup != null) {
+            if (entry instanceof SwitchEntries.CandidateSelected chosen) {
+                checkCancelledCommits(history, chosen, oldGroup);
+            }
             protectExternallyAcked(history, entry, oldGroup);
             checkStaysReplicated(history, entry, oldGroup, newGroup);
         }
@@ -354,6 +360,31 @@ final class InvariantChecker {
         if (group != null && primary != null && primary.report().instance().equals(group.primaryInstance())) {
             history(group.name()).reports.put(entry, primary);
         }
+    }
+
+    /** Records the last of the writes that a cancellation has completed without an ack. */
+    void onCancelled(SimServer server, long transaction) {
+        world.count("commit-cancelled");
+        history(server.group.name).cancelled.add(transaction);
+    }
+
+    /** Checks that a candidate has the cancelled commits of which the selecting leader had a report. Nothing protects the others. */
+    private void checkCancelledCommits(GroupHistory history, SwitchEntries.CandidateSelected chosen, Group oldGroup) {
+        ReceivedReport report = history.reports.get(chosen);
+        for (long transaction : history.cancelled) {
+            SimGroup group = simGroup(oldGroup);
+            if (report != null
+                    && oldGroup.isLosslessByAcks()
+                    && !history.lossAccepted
+                    && group.server(oldGroup.primary()).includes(report.cancelledUpTo(), transaction)
+                    && !group.server(chosen.candidate()).hasReceived(transaction)) {
+                throw violation(
+                        "3 no acknowledged write is lost",
+                        chosen.candidate() + " is selected without the cancelled commit "
+                                + SimServer.format(transaction));
+            }
+        }
+        history.cancelled.clear();
     }
 
     /** Records a write that committed only because an unmanaged replica acknowledged it. */

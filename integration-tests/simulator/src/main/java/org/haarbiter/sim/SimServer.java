@@ -89,6 +89,10 @@ final class SimServer extends SimProcess {
     private long lastStored;
     private final ArrayDeque<PendingCommit> pendingCommits = new ArrayDeque<>();
     private long committedAt;
+
+    /** For MariaDB: the agent's durable record of the commits that succeeded without an ack. */
+    private String cancelledUpTo = "";
+
     private boolean clientsConnected;
 
     private int starts;
@@ -896,6 +900,18 @@ final class SimServer extends SimProcess {
         }
     }
 
+    /** For MariaDB: a client sends KILL QUERY to the session that waits for an ack, which completes the waiting commits. */
+    void cancelCommits() {
+        if (group.kind != PositionKind.MARIADB_GTID || !isResponsive() || !writable || pendingCommits.isEmpty()) {
+            return;
+        }
+        group.world.eventQueue.log("a client cancels a commit on " + name);
+        cancelledUpTo = mariadbGtids();
+        group.world.invariants.onCancelled(this, pendingCommits.getLast().transaction());
+        pendingCommits.clear();
+        committedAt = eventQueue.now();
+    }
+
     private void recordLogged(long transaction) {
         lastLogged[origin(transaction)] = Math.max(lastLogged[origin(transaction)], sequence(transaction));
     }
@@ -1097,6 +1113,9 @@ final class SimServer extends SimProcess {
             lastStored = log.isEmpty() ? 0 : log.get(log.size() - 1);
             brokenApplier = false;
         }
+        if (!group.kind.parse(appliedText()).covers(group.kind.parse(cancelledUpTo))) {
+            cancelledUpTo = "";
+        }
         requiredAcks = acks;
         minRequiredAcks = acks;
         commitAcknowledged();
@@ -1151,6 +1170,7 @@ final class SimServer extends SimProcess {
 
     void follow(HostPort from, boolean sendsAcks, Callback callback) {
         replicatedSinceStart = true;
+        cancelledUpTo = "";
         writable = false;
         disconnectClients();
         disconnectReceiver();
@@ -1327,6 +1347,7 @@ final class SimServer extends SimProcess {
                                                                 .sinceNanos()))
                                         / 1_000_000,
                         waitingCommitsText(),
+cancelledUpTo,
                         replicaConnections()),
                 semiSync,
                 List.of(),

@@ -409,6 +409,13 @@ final class MutantCatalog {
                     "&& holders >= 0",
                     12_000),
             mutant(
+                    ExtraFaults.EXTERNAL,
+                    "a cancelled commit does not enter the minimum position",
+                    LOST_WRITE,
+                    master("rules/CancelledCommitsRule"),
+                    "if (group.parsedMinPosition().covers(cancelled)) {",
+                    "if (cancelled != null) {"),
+            mutant(
                     "an unsealed replica stays in sync after a failover",
                     master("rules/CandidateSelector"),
                     "if (primaryKeepsAll || group.phase() instanceof Phase.Draining) {",

@@ -34,6 +34,7 @@ import org.haarbiter.agent.engine.mysql.replication.MariadbChannels;
 import org.haarbiter.agent.engine.mysql.replication.MariadbDelay;
 import org.haarbiter.agent.engine.mysql.replication.ProbeResult;
 import org.haarbiter.agent.engine.mysql.replication.ReplicaStatus;
+import org.haarbiter.agent.engine.mysql.workarounds.CancelledCommitTracker;
 import org.haarbiter.agent.engine.mysql.workarounds.LocalGtidSkipper;
 import org.haarbiter.agent.engine.mysql.workarounds.MariadbRelayLogRecovery;
 import org.haarbiter.agent.engine.mysql.workarounds.MariadbScheduler;
@@ -84,6 +85,14 @@ public final class MariadbEngine extends SqlEngine {
      */
     private static final String POSITIONS_SQL = "SELECT @@global.gtid_slave_pos, @@global.gtid_binlog_state";
 
+    /** Follows a statement that reads the counter of cancelled commits, so that the position contains them. */
+    private static final String LOG_STATE_SQL =
+            "SELECT @@global.gtid_binlog_state, @@global.rpl_semi_sync_master_enabled, @@global.read_only";
+
+    private static final String CANCELLED_COMMITS = "Rpl_semi_sync_master_no_tx";
+
+    private final CancelledCommitTracker cancelledCommits;
+
     private volatile String purged = "";
     /** The position at which the last attempt to apply everything ended. Only the command thread uses it. */
     private String stuckAt = "";
@@ -111,6 +120,7 @@ public final class MariadbEngine extends SqlEngine {
      */
     public MariadbEngine(MysqlSettings settings) {
         super(settings, SqlDialect.MARIADB, new MariadbChannels());
+        this.cancelledCommits = new CancelledCommitTracker(settings.rebuild().stateDirectory());
         this.scheduler = new MariadbScheduler(runningEvents);
         TlsSettings tlsSettings = settings.rebuild().tls();
         this.tls = tlsSettings == null ? null : TlsContext.load(tlsSettings);
@@ -185,9 +195,9 @@ public final class MariadbEngine extends SqlEngine {
                 + " @@global.rpl_semi_sync_slave_enabled AS REPLICA_ENABLED;"
                 + "SHOW GLOBAL STATUS WHERE Variable_name IN ('Rpl_semi_sync_master_status',"
                 + "'Rpl_semi_sync_master_clients','Rpl_semi_sync_master_wait_sessions','Rpl_semi_sync_master_yes_tx',"
-                + "'Rpl_semi_sync_master_no_times',"
+                + "'Rpl_semi_sync_master_no_times','" + CANCELLED_COMMITS + "','Binlog_bytes_written',"
                 + "'Slave_received_heartbeats','Threads_connected',"
-                + "'Connection_errors_max_connections')";
+                + "'Connection_errors_max_connections');" + LOG_STATE_SQL;
     }
 
     @Override
@@ -195,6 +205,7 @@ public final class MariadbEngine extends SqlEngine {
         QueryResult channel = results.get(0);
         QueryResult settings = results.get(1);
         QueryResult counters = results.get(2);
+        trackCancelledCommits(counters, results.get(3));
         boolean configured = !channel.isEmpty()
                 && !channel.text(0, "Master_Host").isEmpty()
                 && channel.number(0, "Master_Port", 0) > 0;
@@ -241,16 +252,30 @@ public final class MariadbEngine extends SqlEngine {
                         (int) counters.number("Rpl_semi_sync_master_clients", -1),
                         waitsForAcks ? 1 : 0,
                         counters.number("Rpl_semi_sync_master_wait_sessions", 0),
-                        counters.number("Rpl_semi_sync_master_yes_tx", 0)),
+                        counters.number("Rpl_semi_sync_master_yes_tx", 0), counters.number("Binlog_bytes_written", 0)),
                 new ReplicaStatus.Connections(
                         counters.number("Threads_connected", 0),
                         settings.number(0, "MAX_CONNECTIONS", Long.MAX_VALUE),
                         counters.number("Connection_errors_max_connections", 0)));
     }
 
+    private void trackCancelledCommits(QueryResult counters, QueryResult logState) {
+        cancelledCommits.update(
+                counters.number(CANCELLED_COMMITS, 0),
+                () -> parse(logState.text(0, 0)),
+                local.isAdopted() && logState.text(0, 1).equals("1"),
+                logState.text(0, 2).equals("0"));
+    }
+
+    @Override
+    public String cancelledUpTo() {
+        return cancelledCommits.position();
+    }
+
     @Override
     public void onAttach(ReconnectingMysqlConnection connection, ServerProcess server, long deadline) {
         relayRecovery.onRestart();
+        cancelledCommits.onRestart();
         scheduler.onRestart();
     }
 
@@ -303,6 +328,9 @@ public final class MariadbEngine extends SqlEngine {
         // Disconnect clients that wait for an ack first: the next step releases their commits, and they must not see a
         // success.
         int resetCount = local.resetConnections();
+        if (!readOnly) {
+            killQueuedCommits(target, start + DISCONNECT_TIMEOUT_NANOS);
+        }
         killClientSessions(target, start + DISCONNECT_TIMEOUT_NANOS);
         if (!readOnly) {
             killWaitingAppliers(target, start + DISCONNECT_TIMEOUT_NANOS);
@@ -334,6 +362,31 @@ public final class MariadbEngine extends SqlEngine {
         }
         fences.killUnlessFenced(
                 target, "it did not become read-only within " + (System.nanoTime() - start) / 1_000_000 + " ms");
+    }
+
+    /**
+     * Disconnects the clients whose commits are queued behind the session that waits for an ack. Killing that session
+     * completes them, and a connection on the Unix socket, or any connection without CAP_NET_ADMIN, has not been reset.
+     * The pending read_only keeps further commits from joining them.
+     */
+    private void killQueuedCommits(ServerProcess target, long deadline) {
+        List<QueryResult> results = fences.queryOrNull(
+                "listing queued commits",
+                target,
+                "SHOW GLOBAL STATUS LIKE '" + CANCELLED_COMMITS + "';" + LOG_STATE_SQL + ";SELECT ID FROM"
+                        + SqlDialect.MARIADB_CLIENT_SESSIONS + " AND STATE IN ('Commit','Writing to binlog','starting')"
+                        + (local.canResetConnections() ? " AND HOST NOT LIKE '%:%'" : "")
+                        + " AND USER NOT IN (" + SqlLiterals.quote(settings().agent().user()) + ",'system user')",
+                deadline);
+        if (results == null) {
+            return;
+        }
+        trackCancelledCommits(results.get(0), results.get(1));
+        cancelledCommits.onFenced();
+        QueryResult sessions = results.get(2);
+        for (int i = 0; i < sessions.size(); i++) {
+            fences.attempt("killing a queued commit", false, target, "KILL " + sessions.text(i, 0), deadline);
+        }
     }
 
     /** An applier of the external channel that waits for an ack blocks read_only, and STOP SLAVE does not wake it. */
@@ -519,6 +572,7 @@ public final class MariadbEngine extends SqlEngine {
         long deadline = System.nanoTime() + timeout.toNanos();
         requireAtMostOne(request.requiredAcks());
         ReplicaStatus status = observer.lastReplication();
+        cancelledCommits.onPromoted(observer::hasApplied);
         boolean replicasAttached = hasEnoughSyncReplicas(status, request);
         if (!replicasAttached || !observer.hasApplied(request.targetPosition())) {
             List<QueryResult> positions = commands.run(
@@ -745,6 +799,7 @@ public final class MariadbEngine extends SqlEngine {
                     operation,
                     deadline);
         }
+        cancelledCommits.clear();
         if (!semiSyncSql.isEmpty()) {
             scheduleChannelRestart();
         }

@@ -238,7 +238,8 @@ public final class MysqlEngine extends SqlEngine {
                                 : -1,
                         waitsForAcks ? (int) settings.number(0, "SOURCE_COUNT", 0) : 0,
                         counters.number(plugins.translate("Rpl_semi_sync_source_wait_sessions"), 0),
-                        counters.number(plugins.translate("Rpl_semi_sync_source_yes_tx"), 0)),
+                        counters.number(plugins.translate("Rpl_semi_sync_source_yes_tx"), 0),
+                        0),
                 new ReplicaStatus.Connections(
                         counters.number("Threads_connected", 0),
                         settings.number(0, "MAX_CONNECTIONS", Long.MAX_VALUE),

@@ -274,6 +274,7 @@ final class SqlObserver implements AutoCloseable {
                                 status == null ? 0 : status.semiSync().requiredAcks(),
                                 waitingMillis,
                                 probe.waitingCommits(),
+queries.cancelledUpTo(),
                                 status == null ? ReplicaConnections.UNKNOWN : replicaReader.last()),
                         status != null && status.semiSync().replicaEnabled(),
                         problems)

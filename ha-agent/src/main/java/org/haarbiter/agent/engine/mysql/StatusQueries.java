@@ -29,6 +29,11 @@ interface StatusQueries {
     void onAttach(ReconnectingMysqlConnection connection, ServerProcess server, long deadlineNanos)
             throws MysqlException;
 
+    /** See {@link org.haarbiter.common.model.AckStatus#cancelledUpTo}. */
+    default String cancelledUpTo() {
+        return "";
+    }
+
     /** {@link Eligibility#lostMillis} of the current server process. */
     default long lostMillis() {
         return -1;

@@ -231,6 +231,7 @@ final class RedisProbe extends RedisServerProbe {
                         config == null ? 0 : config.requiredAcks(),
                         0,
                         "",
+                        "",
                         info.replicas(maxLagSeconds)),
                 sendsAcks,
                 problems,

@@ -307,6 +307,16 @@ public record ReceivedReport(
                 : received.union(report.positionKind().parse(waiting));
     }
 
+    /** The parsed {@link org.haarbiter.common.model.AckStatus#cancelledUpTo}. */
+    public Position cancelledUpTo() {
+        return report.positionKind().parse(report.ackStatus().cancelledUpTo());
+    }
+
+    /** True if this former primary may have told clients of commits that had no ack, and that the other member lacks. */
+    public boolean hasCancelledCommitsMissingFrom(ReceivedReport other) {
+        return report.positionKind() == other.report.positionKind() && !other.received.covers(cancelledUpTo());
+    }
+
     private static boolean hasTooFewSyncReplicas(MemberReport report) {
         return report.syncReplicas() < report.requiredAcks();
     }

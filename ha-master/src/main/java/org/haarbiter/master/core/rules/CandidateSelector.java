@@ -258,7 +258,7 @@ public final class CandidateSelector {
             return excluded;
         }
         return new Block(
-                "cannot prove that no write is lost: " + (proofGap != null ? proofGap : noCandidateReason(sealed))
+                "cannot prove that no write is lost: " + (proofGap != null ? proofGap : noProvedCandidateReason(snapshot, sealed))
                         + describeRestores(snapshot, sealed),
                 Remedy.manualRecovery(snapshot));
     }
@@ -506,6 +506,13 @@ public final class CandidateSelector {
         return text.isEmpty() || absent.isEmpty()
                 ? text.toString()
                 : text + ". Start the server and agent of " + String.join(", ", absent);
+    }
+
+    private static String noProvedCandidateReason(GroupSnapshot snapshot, List<ReceivedReport> sealed) {
+        Position minPosition = snapshot.adopted().parsedMinPosition();
+        return !sealed.isEmpty() && sealed.stream().noneMatch(replica -> replica.received().covers(minPosition))
+                ? "no sealed replica has " + minPosition.abbreviated() + ", which may contain acknowledged writes"
+                : noCandidateReason(sealed);
     }
 
     private static String noCandidateReason(List<ReceivedReport> sealed) {

@@ -151,6 +151,9 @@ public final class RebuildRules {
             // that.
             return null;
         }
+        if (lastReport.hasCancelledCommitsMissingFrom(primary)) {
+            return "it may have the only copy of commits that succeeded without an ack, because a client cancelled one";
+        }
         boolean unverifiedTruncation = find(report, ProblemCode.TRUNCATION_UNVERIFIED) != null;
         if (report.rebuilding() && !unverifiedTruncation) {
             return member.autoRebuild() == null ? "its position does not identify its data" : null;

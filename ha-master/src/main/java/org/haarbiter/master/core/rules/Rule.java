@@ -20,6 +20,9 @@ public enum Rule {
     UNMANAGED_ACKS(
             "When a semi-sync client outside the group may acknowledge commits, the log records it; no failover is lossless until that client has left and the replicas have caught up.",
             UnmanagedAcksRule::check),
+    COMMITS_CANCELLED(
+            "When a MariaDB primary has completed commits without an ack, because a client cancelled one, the log records its position; only a member that has this position is promoted.",
+            CancelledCommitsRule::check),
     SHARD_ELECTED(
             "When Redis Cluster has promoted a member of a shard, or the shard's primary is back, the log records it. Without leases a shard is never fenced, and its primary is not replaced for being hung or unreachable.",
             ShardRules::checkElected),

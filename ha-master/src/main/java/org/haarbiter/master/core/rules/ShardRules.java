@@ -54,6 +54,7 @@ public final class ShardRules {
         return switch (rule) {
             case MEMBER_JOINS -> checkJoin(snapshot);
             case UNMANAGED_ACKS,
+                    COMMITS_CANCELLED,
                     CANDIDATE_LOST,
                     SELECT_SWITCHOVER_CANDIDATE,
                     ABORT_SWITCHOVER,

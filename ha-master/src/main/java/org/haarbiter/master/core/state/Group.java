@@ -60,7 +60,7 @@ public record Group(
      *     lossless proof relies on this number
      * @param minPosition the position that every candidate of a lossless group must have: the last candidate's position when
      *     it was selected. Otherwise a write that only the last candidate had would be lost if it died before
-     *     replicating it
+     *     replicating it. It is raised for writes that fewer than {@code requiredAcks} replicas may have
      * @param peers the members whose agents must all renew the lease when the primary runs without masters. Every peer
      *     list that its agent may be using includes them, so a denial by any one of them ends the lease. Empty until that agent has confirmed
      *     a list; without a list there is no peer lease
@@ -479,6 +479,10 @@ public record Group(
 
     Group withRequiredAcks(int newRequiredAcks) {
         return with(builder -> builder.requiredAcks = newRequiredAcks);
+    }
+
+    Group withMinPositionCovering(String position) {
+        return with(builder -> builder.minPosition = parsedMinPosition().union(positionKind.parse(position)).toString());
     }
 
     Group withUnmanagedAcks(String clients) {

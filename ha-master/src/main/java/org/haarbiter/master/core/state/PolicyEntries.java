@@ -92,6 +92,27 @@ public final class PolicyEntries {
         }
     }
 
+    /**
+     * The primary has completed commits without their acks, so every later candidate must have them. It applies in any
+     * phase, as {@link UnmanagedAcksChanged} does.
+     *
+     * @param position a GTID set that contains those commits
+     */
+    @LogEntry.Kind("commits-cancelled")
+    public record CommitsCancelled(String group, long epoch, String position, String evidence, long timestampMillis)
+            implements AtEpoch {
+        @Override
+        public ClusterState applyTo(ClusterState state, long index) {
+            Group current = state.group(group);
+            if (current == null || current.epoch() != epoch) {
+                return state;
+            }
+            return state.with(
+                    current.withMinPositionCovering(position),
+                    event(index, this, epoch, "commits-cancelled", "arbiter", evidence, new TreeMap<>()));
+        }
+    }
+
     /** An operator has changed the group's policy. */
     @LogEntry.Kind("policy-changed")
     public record PolicyChanged(

@@ -100,6 +100,116 @@ class MariadbEngineIT extends SqlContract {
         }
     }
 
+    private static final String WAITING_SESSION_SQL =
+            "SELECT ID FROM information_schema.PROCESSLIST WHERE STATE LIKE 'Waiting for semi-sync ACK%'";
+
+    /** Starts a lossless primary without a replica, so that no commit may succeed. */
+    private EngineNode<SqlServer> startPrimaryWithoutReplica() throws Exception {
+        startNodes(1);
+        EngineNode<SqlServer> primary = nodes.get(0);
+        primary.engine.promote(new PromoteRequest(1, "", 1), () -> true, EngineNode.TIMEOUT);
+        primary.probe();
+        return primary;
+    }
+
+    private static void awaitWaitingSession(EngineNode<SqlServer> primary) {
+        Polling.await("a commit waits", EngineNode.TIMEOUT)
+                .until(() -> query(primary, "SELECT COUNT(*) FROM (" + WAITING_SESSION_SQL + ") W").equals("1"));
+    }
+
+    /** The assumption behind the next tests, and the report that keeps such a commit from being lost. */
+    @Test
+    void cancelledCommitSucceedsWithoutAckAndIsReportedAfterRestarts() throws Exception {
+        EngineNode<SqlServer> primary = startPrimaryWithoutReplica();
+        CompletableFuture<Void> write = CompletableFuture.runAsync(() -> execute(primary, "INSERT INTO app.writes VALUES (1)"));
+        awaitWaitingSession(primary);
+        primary.server.executeAsRoot("KILL QUERY " + query(primary, WAITING_SESSION_SQL));
+        assertThat(write).succeedsWithin(EngineNode.TIMEOUT);
+
+        Observation reported = primary.await("the commit is reported", obs -> !obs.ackStatus().cancelledUpTo().isEmpty());
+        assertThat(reported.ackStatus().cancelledUpTo()).isEqualTo(reported.applied());
+        primary.close();
+        primary.server.kill9();
+        primary.server.awaitExit(EngineNode.TIMEOUT);
+        primary.server.restart();
+        nodes.set(0, newNode(primary.server, TestAccount.AGENT.password()));
+        assertThat(nodes.get(0).awaitState(ServerState.RUNNING).ackStatus().cancelledUpTo()).isEqualTo(reported.applied());
+    }
+
+    @Test
+    void stalledCommitFailsAndLaterOnesCannotBeCancelled() throws Exception {
+        EngineNode<SqlServer> primary = startPrimaryWithoutReplica();
+        assumeTrue(!hasProblem(primary.probe(), ProblemCode.CONNECTION_RESET_UNAVAILABLE), RESET_PREREQUISITE);
+        ExecutorService clients = Executors.newCachedThreadPool();
+        try {
+            Future<?> first = clients.submit(() -> write(primary, 1));
+            awaitWaitingSession(primary);
+            Future<?> second = clients.submit(() -> write(primary, 2));
+            String queuedSql = "SELECT COALESCE(MAX(ID), 0) FROM information_schema.PROCESSLIST WHERE STATE='Commit'";
+            primary.await("the first client's error", obs -> first.isDone() && !query(primary, queuedSql).equals("0"));
+            assertThat(first).failsWithin(Duration.ZERO);
+
+            primary.server.executeAsRoot("KILL QUERY " + query(primary, queuedSql));
+            long cancelledMillis = primary.probe().waitingMillis();
+            primary.await("a further second", obs -> obs.waitingMillis() > cancelledMillis + 1_000);
+            assertThat(second).isNotDone();
+            fence(primary);
+            assertThat(second).failsWithin(EngineNode.TIMEOUT);
+            assertThat(primary.await("fenced", obs -> !obs.writable()).ackStatus().cancelledUpTo()).isEmpty();
+        } finally {
+            clients.shutdownNow();
+        }
+    }
+
+    /** The agent cannot reset these connections, and killing the group's first session completes the others' commits. */
+    @Test
+    void fenceAcknowledgesNoCommitOfClientsOnUnixSocket() throws Exception {
+        EngineNode<SqlServer> primary = startPrimaryWithoutReplica();
+        primary.server.executeAsRoot("SET GLOBAL binlog_commit_wait_count=3, GLOBAL binlog_commit_wait_usec=30000000");
+        List<String> users = List.of("first", "second", "third");
+        List<Process> clients = new ArrayList<>();
+        for (String user : users) {
+            primary.server.executeAsRoot(
+                    "SET sql_log_bin=0", "CREATE USER " + user + "@localhost", "GRANT INSERT ON app.* TO " + user + "@localhost");
+        }
+        for (String user : users) {
+            clients.add(new ProcessBuilder(
+                            "mariadb", "--no-defaults", "-S", primary.server.socket().toString(), "-u", user, "-e",
+                            "INSERT INTO app.writes VALUES (" + clients.size() + ")")
+                    .start());
+            resources.add(clients.get(clients.size() - 1)::destroyForcibly);
+        }
+        awaitWaitingSession(primary);
+        fence(primary);
+        for (Process client : clients) {
+            assertThat(client.onExit().get(30, TimeUnit.SECONDS).exitValue()).isNotZero();
+        }
+    }
+
+    @Test
+    void largeTransactionGetsTimeForItsTransfer() throws Exception {
+        EngineNode<SqlServer> primary = startPrimaryWithoutReplica();
+        primary.server.executeAsRoot(
+                "SET sql_log_bin=0", "CREATE TABLE app.large (id INT PRIMARY KEY, data MEDIUMBLOB)");
+        CompletableFuture<Void> write = CompletableFuture.runAsync(() -> {
+            try (Connection client = primary.server.connect(TestAccount.APP);
+                    Statement statement = client.createStatement()) {
+                client.setNetworkTimeout(Runnable::run, (int) EngineNode.TIMEOUT.toMillis());
+                statement.execute("INSERT INTO app.large SELECT seq, REPEAT('x', 1000000) FROM app.seq_1_to_50");
+            } catch (SQLException e) {
+                throw new IllegalStateException(e);
+            }
+        });
+        // 50 MB take 4 s at 100 Mbit/s.
+        long waitedMillis = primary.await("a long wait", obs -> obs.waitingMillis() > 1_000).waitingMillis();
+        assertThat(!write.isDone() || waitedMillis > 4_000).isTrue();
+    }
+
+    private static Void write(EngineNode<SqlServer> node, long id) throws ClientException {
+        node.write(id);
+        return null;
+    }
+
     /** Emulates systemd socket activation: starts the server when a client connects, and prints its pid. */
     private static final String ACTIVATOR = """
             import os, select, socket, sys

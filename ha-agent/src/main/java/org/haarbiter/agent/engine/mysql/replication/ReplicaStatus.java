@@ -40,6 +40,7 @@ public record ReplicaStatus(
      *     reports that some commits may not have waited
      * @param waitingCommits the commits that currently wait for an ack
      * @param ackedCommits the commits acknowledged since the server started
+     * @param loggedBytes the bytes written to the binary log since the server started; 0 on MySQL
      */
     public record SemiSyncState(
             boolean replicaEnabled,
@@ -47,7 +48,8 @@ public record ReplicaStatus(
             int syncReplicas,
             int requiredAcks,
             long waitingCommits,
-            long ackedCommits) {}
+            long ackedCommits,
+            long loggedBytes) {}
 
     /**
      * The server's client connections.

@@ -26,6 +26,9 @@ public final class StallResolver implements AutoCloseable {
     /** Resolves a stuck binary log dump thread; null for MySQL, which does not have that bug. */
     private final @Nullable StuckDumpThreadResolver dumpThreadResolver;
 
+    /** Null for MySQL, where no kill ends the wait for an ack. */
+    private final @Nullable StalledCommitGuard commitGuard;
+
     public StallResolver(LocalServer local, BlockedWriteResolver writeResolver, SemiSyncDriftDetector driftDetector) {
         this.local = local;
         this.driftDetector = driftDetector;
@@ -35,6 +38,8 @@ public final class StallResolver implements AutoCloseable {
         this.lockDetector = new GlobalLockDetector(local.dialect().globalLockSql());
         this.dumpThreadResolver =
                 local.dialect() == SqlDialect.MARIADB ? new StuckDumpThreadResolver(local.settings()) : null;
+        this.commitGuard =
+                local.dialect() == SqlDialect.MARIADB ? new StalledCommitGuard(local.connectionReset()) : null;
     }
 
     /** Starts watching for the first write after a promotion. */
@@ -70,6 +75,9 @@ public final class StallResolver implements AutoCloseable {
             long deadline)
             throws MysqlException {
         if (local.isAdopted()) {
+            if (commitGuard != null) {
+                commitGuard.check(connection, server, status.semiSync(), waitingMillis, deadline);
+            }
             writeResolver.check(connection, server, applied, status, deadline);
             cloneResolver.check(connection, server, status, waitingMillis, deadline);
         }
@@ -85,6 +93,9 @@ public final class StallResolver implements AutoCloseable {
     /** Releases the lock that a workaround may hold on a server that is no longer writable. */
     public void onReadOnly() {
         cloneResolver.releaseLock();
+        if (commitGuard != null) {
+            commitGuard.onReadOnly();
+        }
     }
 
     @Override

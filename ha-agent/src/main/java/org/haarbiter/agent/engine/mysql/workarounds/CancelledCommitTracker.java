@@ -1,0 +1,111 @@
+package org.haarbiter.agent.engine.mysql.workarounds;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import org.haarbiter.agent.engine.disk.DurableFiles;
+import org.haarbiter.common.model.position.MariadbGtidSet;
+import org.haarbiter.common.model.position.Position;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Detects commits that MariaDB has completed without their ack, because a waiting session was killed (see {@link
+ * StalledCommitGuard}). The server counts them in {@code Rpl_semi_sync_master_no_tx}. Their clients were told of a
+ * success, so the record survives restarts of the server and the agent. Thread-safe.
+ */
+public final class CancelledCommitTracker {
+    private static final Logger LOG = LoggerFactory.getLogger(CancelledCommitTracker.class);
+
+    private static final long UNKNOWN = -1;
+
+    private final Path stateDirectory;
+    private final Path file;
+    private volatile String position = "";
+    private long lastCount = UNKNOWN;
+
+    /** True if the stored position is unreadable. The server's next position replaces it. */
+    private boolean damaged;
+
+    /** True while the agent's own fence kills sessions, whose clients it has disconnected first. */
+    private boolean fenced;
+
+    /** Reads the record of a previous agent, if any. */
+    public CancelledCommitTracker(Path stateDirectory) {
+        this.stateDirectory = stateDirectory;
+        this.file = stateDirectory.resolve("cancelled-commits");
+        try {
+            position = MariadbGtidSet.parse(Files.readString(file).strip()).toString();
+        } catch (NoSuchFileException e) {
+            LOG.debug("no cancelled commits are recorded");
+        } catch (IOException | IllegalArgumentException e) {
+            LOG.error("cannot read {}, so any commit of the server may have been cancelled: {}", file, e.toString());
+            damaged = true;
+        }
+    }
+
+    /** See {@link org.haarbiter.common.model.AckStatus#cancelledUpTo}. */
+    public String position() {
+        return position;
+    }
+
+    /**
+     * Processes a reading of the counter.
+     *
+     * @param logged the state of the binary log, read after the counter
+     * @param waits true if semi-sync is on. Turning it off also completes the waiting commits, but the log records that
+     * @param writable true if the server accepts writes
+     */
+    public synchronized void update(long count, Supplier<Position> logged, boolean waits, boolean writable) {
+        // A primary may have counted them while no agent ran. FLUSH STATUS resets the counter.
+        boolean cancelled = count > 0 && (lastCount == UNKNOWN ? writable : count != lastCount);
+        lastCount = count;
+        if (damaged || (cancelled && waits && !fenced)) {
+            damaged = false;
+            position = logged.get().toString();
+            LOG.warn(
+                    "commits up to {} may have succeeded without an ack, because a waiting session was killed",
+                    position);
+            try {
+                Files.createDirectories(stateDirectory);
+                DurableFiles.replace(file, position + "\n");
+            } catch (IOException e) {
+                LOG.error("cannot record the cancelled commits in {}", file, e);
+            }
+        }
+    }
+
+    /** Records that the server's process has changed. */
+    public synchronized void onRestart() {
+        lastCount = UNKNOWN;
+        fenced = false;
+    }
+
+    /** Ignores the counter until the next promotion. Call it after an {@link #update}, and before the fence's first kill. */
+    public synchronized void onFenced() {
+        fenced = true;
+    }
+
+    /** Records that writes are about to be enabled. A server without the cancelled commits was promoted with their loss accepted. */
+    public synchronized void onPromoted(Predicate<String> hasApplied) {
+        fenced = false;
+        if (!position.isEmpty() && !hasApplied.test(position)) {
+            clear();
+        }
+    }
+
+    /** Forgets the cancelled commits, because the server has become a replica of a primary that has all its data. */
+    public synchronized void clear() {
+        if (!position.isEmpty()) {
+            position = "";
+            try {
+                DurableFiles.delete(file);
+            } catch (IOException e) {
+                LOG.error("cannot delete {}", file, e);
+            }
+        }
+    }
+}
