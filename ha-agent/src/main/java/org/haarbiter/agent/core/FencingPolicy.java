@@ -16,6 +16,8 @@ final class FencingPolicy {
     /** The timeout for a new server process's first response. A cold server on an overloaded host has taken seconds. */
     private static final long FIRST_RESPONSE_NANOS = 10_000_000_000L;
 
+    private static final String LOG_BROKEN = "its log was reset or closed, so its commits reach no replica";
+
     private final AgentTimeouts timeouts;
     private final EngineCapabilities capabilities;
     private final WriteLease lease;
@@ -108,9 +110,7 @@ final class FencingPolicy {
 
     /** Processes a goal that makes this server the primary. */
     void onPrimaryGoal(Goal goal) {
-        boolean commitsWait =
-                goal.requiredAcks() > 0 && capabilities.positionKind().maxRequiredAcks() > 0;
-        fenceGraceNanos = commitsWait ? AgentTimeouts.nanos(Leases.fencingMillis(goal.leaseMillis())) : 0;
+        fenceGraceNanos = requiresAcks(goal) ? AgentTimeouts.nanos(Leases.fencingMillis(goal.leaseMillis())) : 0;
     }
 
     long fenceGraceNanos() {
@@ -151,6 +151,15 @@ final class FencingPolicy {
                 : null;
     }
 
+    /** True if the primary's commits must wait for acks, but its log no longer carries them to the replicas. */
+    boolean bypassesAcks(Observation server, Goal goal) {
+        return server.rebuilding() && requiresAcks(goal);
+    }
+
+    private boolean requiresAcks(Goal goal) {
+        return goal.requiredAcks() > 0 && capabilities.positionKind().maxRequiredAcks() > 0;
+    }
+
     private boolean requiresAcks(Observation server) {
         return server.requiredAcks() > 0 && capabilities.positionKind().maxRequiredAcks() > 0;
     }
@@ -172,7 +181,7 @@ final class FencingPolicy {
             case PRIMARY ->
                 writable && !lease.allows(goal.epoch(), nowNanos)
                         ? new Step.Fence(goal.epoch(), "the lease has expired")
-                        : null;
+                        : writable && bypassesAcks(server, goal) ? new Step.Fence(goal.epoch(), LOG_BROKEN) : null;
             // No client can write during a rebuild, and another fence would only disrupt it.
             case REBUILT ->
                 unfenced && !(runningStep instanceof Step.Rebuild && !server.writable())
@@ -189,7 +198,14 @@ final class FencingPolicy {
                         : null;
             // Epoch 0, because the server is then fenced but not drained: commits may still be waiting, and a replica
             // may already have their writes.
-            case DRAINED -> writable && expired ? new Step.Fence(0, "the lease expired during the drain") : null;
+            case DRAINED -> {
+                if (writable
+                        && server.rebuilding()
+                        && capabilities.positionKind().gtidBased()) {
+                    yield new Step.Fence(0, LOG_BROKEN);
+                }
+                yield writable && expired ? new Step.Fence(0, "the lease expired during the drain") : null;
+            }
             case OBSERVE -> null;
         };
     }

@@ -466,6 +466,9 @@ final class Reconciler {
         if ((!writable || reflectsWritesEnabled(fullResponseNanos)) && acks.hasUnreportedShortfall(server, goal)) {
             return null;
         }
+        if (fencingPolicy.bypassesAcks(server, goal)) {
+            return null;
+        }
         if (!writable) {
             if (server.writable() && goal.targetPosition().isEmpty() && server.requiredAcks() == goal.requiredAcks()) {
                 // A new agent on a writable primary, or the same primary in a new epoch: no promotion is needed.

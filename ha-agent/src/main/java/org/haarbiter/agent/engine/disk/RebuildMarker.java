@@ -15,7 +15,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Marks the server's data as incomplete; survives crashes of the agent, the server and the host. After an interrupted
- * rebuild a server is empty, starts without errors and looks new. Written by one thread, read by any.
+ * rebuild a server is empty, starts without errors and looks new. Thread-safe.
  */
 public final class RebuildMarker {
     private static final Logger LOG = LoggerFactory.getLogger(RebuildMarker.class);
@@ -23,12 +23,16 @@ public final class RebuildMarker {
     /** The donor value for a log reset, when no rebuild has started. */
     private static final String LOG_RESET = "log-reset";
 
+    /** The donor value for a primary that has stopped writing its log, when no rebuild has started. */
+    private static final String LOG_CLOSED = "log-closed";
+
     /** The donor value for a log truncation that cannot be verified, when no rebuild has started. */
     private static final String UNVERIFIED_TRUNCATION = "unverified-truncation";
 
     private final Path directory;
     private final Path file;
     private volatile @Nullable Content content;
+    private volatile @Nullable Content unwritten;
 
     /**
      * The marker's content.
@@ -76,7 +80,8 @@ public final class RebuildMarker {
     /** True if the server needs a rebuild, but none has started to replace its data. */
     public boolean hasOwnData() {
         Content current = content;
-        return isLogReset() || (current != null && current.donor().equals(UNVERIFIED_TRUNCATION));
+        return current != null
+                && List.of(LOG_RESET, LOG_CLOSED, UNVERIFIED_TRUNCATION).contains(current.donor());
     }
 
     /**
@@ -95,6 +100,13 @@ public final class RebuildMarker {
                     "The server's log was reset while it was writable, so its transactions reuse existing transaction IDs (recorded in "
                             + file + ").",
                     "Replace its data with hactl rebuild.");
+        }
+        if (current != null && current.donor().equals(LOG_CLOSED)) {
+            return Problem.critical(
+                    ProblemCode.REBUILD_REQUIRED,
+                    "The server turned its binary log off while it was writable, so its last commits may exist only in its tables (recorded in "
+                            + file + ").",
+                    "Fix the cause in its error log, and restart it. Copy any rows that the primary lacks, then replace its data with hactl rebuild.");
         }
         if (hasOwnData()) {
             return Problem.warning(
@@ -119,16 +131,47 @@ public final class RebuildMarker {
     }
 
     /** Durably writes the marker. */
-    public void write(Content newContent) throws IOException {
+    public synchronized void write(Content newContent) throws IOException {
         Files.createDirectories(directory);
         DurableFiles.replace(
                 file, newContent.donor() + "\n" + newContent.previousCloneId() + "\n" + newContent.epoch() + "\n");
         content = newContent;
+        unwritten = null;
     }
 
     /** Durably writes the marker for a server whose log was reset while it was writable. */
     public void writeLogReset() throws IOException {
-        write(new Content(LOG_RESET, "?", ""));
+        markOwnData(LOG_RESET);
+    }
+
+    /** Durably writes the marker for a server that may have committed without logging. */
+    public void writeLogClosed() throws IOException {
+        markOwnData(LOG_CLOSED);
+    }
+
+    /** The disk that stopped the server's log may be this one too, so the marker counts even if it cannot be written. */
+    private synchronized void markOwnData(String cause) throws IOException {
+        Content newContent = new Content(cause, "?", "");
+        content = newContent;
+        unwritten = newContent;
+        write(newContent);
+    }
+
+    /** Writes a marker that so far exists only in memory, if the disk now allows it. Otherwise a reboot would lose it. */
+    public void retryWrite() {
+        if (unwritten == null) {
+            return;
+        }
+        synchronized (this) {
+            Content pending = unwritten;
+            try {
+                if (pending != null) {
+                    write(pending);
+                }
+            } catch (IOException e) {
+                LOG.debug("{} still cannot be written", file, e);
+            }
+        }
     }
 
     /** Durably writes the marker for a server that may have kept transactions that were removed from its log. */
@@ -137,9 +180,10 @@ public final class RebuildMarker {
     }
 
     /** Removes the marker: the data is complete. */
-    public void remove() throws IOException {
+    public synchronized void remove() throws IOException {
         Files.deleteIfExists(file);
         DurableFiles.syncDirectory(directory);
         content = null;
+        unwritten = null;
     }
 }

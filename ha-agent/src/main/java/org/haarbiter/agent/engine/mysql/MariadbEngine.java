@@ -3,7 +3,9 @@ package org.haarbiter.agent.engine.mysql;
 import static org.haarbiter.common.model.position.MariadbGtidSet.parse;
 
 import java.time.Duration;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import org.haarbiter.agent.engine.EngineException;
@@ -56,6 +58,10 @@ public final class MariadbEngine extends SqlEngine {
 
     private static final long QUERY_WAIT_NANOS = 20_000_000;
     private static final long DISCONNECT_TIMEOUT_NANOS = 60_000_000;
+
+    /** For a repeated attempt, whose steps must all succeed together on an overloaded host. */
+    private static final long RELEASE_TIMEOUT_NANOS = 500_000_000;
+
     private static final long FENCE_TIMEOUT_NANOS = 100_000_000;
 
     /** A source with more recent contact than this is expected to respond when the replica disconnects. */
@@ -92,6 +98,9 @@ public final class MariadbEngine extends SqlEngine {
     private static final String CANCELLED_COMMITS = "Rpl_semi_sync_master_no_tx";
 
     private final CancelledCommitTracker cancelledCommits;
+
+    /** True if semi-sync was enabled, but not in effect, at the last query of the status. */
+    private volatile boolean semiSyncSuspended;
 
     private volatile String purged = "";
     /** The position at which the last attempt to apply everything ended. Only the command thread uses it. */
@@ -225,12 +234,20 @@ public final class MariadbEngine extends SqlEngine {
             }
         }
         boolean sourceEnabled = settings.text(0, "SOURCE_ENABLED").equals("1");
+        boolean suspended = sourceEnabled
+                && !counters.variable("Rpl_semi_sync_master_status").equals("ON");
+        // RESET MASTER suspends semi-sync while it runs. The next probe reports the reset, which permits a failover.
+        // A report of lower required acks would forbid it.
+        boolean mayBeReset = suspended && !semiSyncSuspended;
+        semiSyncSuspended = suspended;
         boolean waitsForAcks = sourceEnabled
                 && settings.text(0, "SOURCE_WAITS").equals("1")
                 && settings.text(0, "SOURCE_POINT").equals("AFTER_SYNC")
                 && settings.number(0, "SOURCE_TIMEOUT", 0) >= UNLIMITED_TIMEOUT_MILLIS
-                && counters.variable("Rpl_semi_sync_master_status").equals("ON")
-                && !driftDetector.wasDisabledExternally(counters.number("Rpl_semi_sync_master_no_times", -1));
+                && (mayBeReset
+                        || (!suspended
+                                && !driftDetector.wasDisabledExternally(
+                                        counters.number("Rpl_semi_sync_master_no_times", -1))));
         return new ReplicaStatus(
                 configured
                         ? new HostPort(channel.text(0, "Master_Host"), (int) channel.number(0, "Master_Port", 0))
@@ -252,7 +269,8 @@ public final class MariadbEngine extends SqlEngine {
                         (int) counters.number("Rpl_semi_sync_master_clients", -1),
                         waitsForAcks ? 1 : 0,
                         counters.number("Rpl_semi_sync_master_wait_sessions", 0),
-                        counters.number("Rpl_semi_sync_master_yes_tx", 0), counters.number("Binlog_bytes_written", 0)),
+                        counters.number("Rpl_semi_sync_master_yes_tx", 0),
+                        counters.number("Binlog_bytes_written", 0)),
                 new ReplicaStatus.Connections(
                         counters.number("Threads_connected", 0),
                         settings.number(0, "MAX_CONNECTIONS", Long.MAX_VALUE),
@@ -265,6 +283,12 @@ public final class MariadbEngine extends SqlEngine {
                 () -> parse(logState.text(0, 0)),
                 local.isAdopted() && logState.text(0, 1).equals("1"),
                 logState.text(0, 2).equals("0"));
+    }
+
+    /** After a failed rotation, {@code log_bin} still shows 1. SHOW MASTER STATUS would block behind waiting commits. */
+    @Override
+    public String verifyLogSql() {
+        return "SELECT BINLOG_GTID_POS('-', 4)";
     }
 
     @Override
@@ -323,24 +347,25 @@ public final class MariadbEngine extends SqlEngine {
             return;
         }
         long start = System.nanoTime();
-        ResumableQuery readOnlyQuery = new ResumableQuery("SET GLOBAL read_only=1");
+        // It must stay pending for the whole fence, because it holds back new commits.
+        ResumableQuery readOnlyQuery = new ResumableQuery("SET SESSION lock_wait_timeout=3600;SET GLOBAL read_only=1");
+        Set<String> killed = new HashSet<>();
         boolean readOnly = fences.attempt("disabling writes", true, target, readOnlyQuery, start + QUERY_WAIT_NANOS);
         // Disconnect clients that wait for an ack first: the next step releases their commits, and they must not see a
         // success.
         int resetCount = local.resetConnections();
-        if (!readOnly) {
-            killQueuedCommits(target, start + DISCONNECT_TIMEOUT_NANOS);
-        }
-        killClientSessions(target, start + DISCONNECT_TIMEOUT_NANOS);
-        if (!readOnly) {
-            killWaitingAppliers(target, start + DISCONNECT_TIMEOUT_NANOS);
+        if (readOnly) {
+            killClientSessions(target, start + DISCONNECT_TIMEOUT_NANOS);
+        } else {
+            releaseWaitingCommits(target, killed, start + DISCONNECT_TIMEOUT_NANOS);
             readOnly = fences.attempt("disabling writes", true, target, readOnlyQuery, start + FENCE_TIMEOUT_NANOS);
         }
         while (!readOnly && gracePeriod.remainingNanos() > 0 && target.pollExit() == null) {
             // Setting read_only waits for running client statements, and some clients may still be connected.
+            resetCount += Math.max(0, local.resetConnections());
+            releaseWaitingCommits(
+                    target, killed, System.nanoTime() + Math.min(RELEASE_TIMEOUT_NANOS, gracePeriod.remainingNanos()));
             long stepDeadline = System.nanoTime() + DISCONNECT_TIMEOUT_NANOS;
-            killClientSessions(target, stepDeadline);
-            killWaitingAppliers(target, stepDeadline);
             readOnly = fences.attempt("disabling writes", true, target, readOnlyQuery, stepDeadline + QUERY_WAIT_NANOS);
             if (!readOnly) {
                 // A server with a full listen queue refuses connections immediately; avoid a busy loop.
@@ -365,28 +390,41 @@ public final class MariadbEngine extends SqlEngine {
     }
 
     /**
-     * Disconnects the clients whose commits are queued behind the session that waits for an ack. Killing that session
-     * completes them, and a connection on the Unix socket, or any connection without CAP_NET_ADMIN, has not been reset.
-     * The pending read_only keeps further commits from joining them.
+     * Kills the sessions that block read_only. Killing the one that waits for an ack completes the commits that are queued
+     * behind it, so their clients go first: a connection on the Unix socket, or any without CAP_NET_ADMIN, has not been
+     * reset. The pending read_only keeps further commits from joining them. If the time runs out before they are all
+     * gone, the waiting session stays, for the next attempt or the kill of the server.
+     *
+     * @param killed the sessions that this fence has killed; they stay in the queue
      */
-    private void killQueuedCommits(ServerProcess target, long deadline) {
+    private void releaseWaitingCommits(ServerProcess target, Set<String> killed, long deadline) {
         List<QueryResult> results = fences.queryOrNull(
                 "listing queued commits",
                 target,
                 "SHOW GLOBAL STATUS LIKE '" + CANCELLED_COMMITS + "';" + LOG_STATE_SQL + ";SELECT ID FROM"
                         + SqlDialect.MARIADB_CLIENT_SESSIONS + " AND STATE IN ('Commit','Writing to binlog','starting')"
                         + (local.canResetConnections() ? " AND HOST NOT LIKE '%:%'" : "")
-                        + " AND USER NOT IN (" + SqlLiterals.quote(settings().agent().user()) + ",'system user')",
+                        + " AND USER NOT IN ("
+                        + SqlLiterals.quote(settings().agent().user()) + ",'system user')",
                 deadline);
         if (results == null) {
             return;
         }
         trackCancelledCommits(results.get(0), results.get(1));
-        cancelledCommits.onFenced();
         QueryResult sessions = results.get(2);
         for (int i = 0; i < sessions.size(); i++) {
-            fences.attempt("killing a queued commit", false, target, "KILL " + sessions.text(i, 0), deadline);
+            String id = sessions.text(i, 0);
+            if (!killed.contains(id)
+                    && fences.attempt("killing a queued commit", false, target, "KILL " + id, deadline)) {
+                killed.add(id);
+            }
+            if (System.nanoTime() - deadline >= 0) {
+                return;
+            }
         }
+        cancelledCommits.onFenced();
+        killClientSessions(target, deadline);
+        killWaitingAppliers(target, deadline);
     }
 
     /** An applier of the external channel that waits for an ack blocks read_only, and STOP SLAVE does not wake it. */

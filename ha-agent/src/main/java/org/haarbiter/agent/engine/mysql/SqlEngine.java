@@ -426,10 +426,17 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
                     server,
                     commands.tryRun(
                             "SET @was_writable = NOT @@global.read_only;" + readOnlySql() + ";"
-                                    + observer.fullProbeSql(),
+                                    + observer.fullProbeSql()
+                                    // Otherwise the position would omit the last commits.
+                                    + (verifyLogSql() == null ? "" : ";" + verifyLogSql()),
                             deadline),
                     2);
         } catch (MysqlException e) {
+            if (e.code() == MysqlException.NO_BINARY_LOGGING) {
+                // The server stays read-only.
+                rebuilds.onLogClosed();
+                throw commands.failure(operation, e);
+            }
             if (e.kind() == MysqlException.Kind.TIMEOUT) {
                 fences.queryOrNull(
                         "killing the blocked statement",

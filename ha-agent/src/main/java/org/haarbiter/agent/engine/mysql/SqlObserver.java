@@ -49,6 +49,11 @@ import org.jspecify.annotations.Nullable;
 final class SqlObserver implements AutoCloseable {
     private static final int UNKNOWN_VARIABLE = 1193;
 
+    private static final Problem LOG_CLOSED = Problem.critical(
+            ProblemCode.UNSAFE_SERVER_SETTING,
+            "The server has turned its binary log off after an error, so no replica can replicate from it.",
+            "Fix the cause in its error log, and restart it.");
+
     private final LocalServer local;
     private final ServerMonitor<ServerProcess> monitor;
     private final StatusQueries queries;
@@ -70,6 +75,8 @@ final class SqlObserver implements AutoCloseable {
 
     // Confined to the probe thread.
     private String attachedInstance = "";
+    private boolean wasWritable;
+    private boolean logClosed;
     private final SourceErrorTracker sourceErrors = new SourceErrorTracker();
     private final RejectedConnections rejectedConnections = new RejectedConnections("max_connections");
     private final ApplierErrorTracker applierErrors = new ApplierErrorTracker();
@@ -121,6 +128,8 @@ final class SqlObserver implements AutoCloseable {
     /** Discards what is known about the previous server process. */
     void reset() {
         lastStatus = null;
+        wasWritable = false;
+        logClosed = false;
         stallResolver.onRequiredAcksSet();
         rejectedConnections.reset();
         configChecker.reset();
@@ -149,6 +158,7 @@ final class SqlObserver implements AutoCloseable {
             lastStatus = status;
             statusFresh = true;
             lagEstimator.update(status, probe.applied(), System.nanoTime());
+            verifyLog(server, probe.writable(), deadline);
             replicaReader.refresh(statusConnection, server, status.semiSync().syncReplicas(), deadline);
             if (probe.writable()) {
                 stallResolver.onWritable(
@@ -211,6 +221,9 @@ final class SqlObserver implements AutoCloseable {
         problems.addAll(slowResults.problems());
         List<Problem> blockers = new ArrayList<>(frequentResults.blockers());
         blockers.addAll(slowResults.blockers());
+        if (logClosed) {
+            blockers.add(LOG_CLOSED);
+        }
         ProblemCollector.addIfAny(
                 blockers, applierErrors.update(status, local.dialect().startApplierSql(), System.nanoTime()));
         ServerState state = ServerState.RUNNING;
@@ -246,6 +259,28 @@ final class SqlObserver implements AutoCloseable {
                 : observation;
     }
 
+    private void verifyLog(ServerProcess server, boolean writable, long deadline) throws MysqlException {
+        String sql = queries.verifyLogSql();
+        try {
+            if (sql != null && !logClosed) {
+                statusConnection.run(server, sql, deadline);
+            }
+        } catch (MysqlException e) {
+            if (e.code() != MysqlException.NO_BINARY_LOGGING) {
+                throw e;
+            }
+            logClosed = statusConnection
+                    .run(server, "SELECT @@global.log_bin", deadline)
+                    .get(0)
+                    .text(0, 0)
+                    .equals("1");
+        }
+        if (logClosed && (writable || wasWritable) && local.isAdopted()) {
+            rebuilds.onLogClosed();
+        }
+        wasWritable = writable;
+    }
+
     private Observation observation(
             ServerState state,
             String detail,
@@ -274,7 +309,7 @@ final class SqlObserver implements AutoCloseable {
                                 status == null ? 0 : status.semiSync().requiredAcks(),
                                 waitingMillis,
                                 probe.waitingCommits(),
-queries.cancelledUpTo(),
+                                queries.cancelledUpTo(),
                                 status == null ? ReplicaConnections.UNKNOWN : replicaReader.last()),
                         status != null && status.semiSync().replicaEnabled(),
                         problems)

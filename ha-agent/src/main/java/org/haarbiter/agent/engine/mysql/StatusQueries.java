@@ -29,6 +29,14 @@ interface StatusQueries {
     void onAttach(ReconnectingMysqlConnection connection, ServerProcess server, long deadlineNanos)
             throws MysqlException;
 
+    /**
+     * A statement that fails with {@link MysqlException#NO_BINARY_LOGGING} if the server's binary log is off; null if the
+     * server exits rather than turn it off after an error. It must not block while commits wait.
+     */
+    default @Nullable String verifyLogSql() {
+        return null;
+    }
+
     /** See {@link org.haarbiter.common.model.AckStatus#cancelledUpTo}. */
     default String cancelledUpTo() {
         return "";

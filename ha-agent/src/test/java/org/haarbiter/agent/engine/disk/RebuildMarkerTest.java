@@ -1,6 +1,7 @@
 package org.haarbiter.agent.engine.disk;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIOException;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -11,6 +12,19 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class RebuildMarkerTest {
+    @Test
+    void closedLogCountsAtOnceAndIsWrittenWhenTheDiskAllowsIt(@TempDir Path parent) throws Exception {
+        Path directory = parent.resolve("state");
+        RebuildMarker marker = new RebuildMarker(directory);
+        Files.createFile(directory);
+        assertThatIOException().isThrownBy(marker::writeLogClosed);
+        assertThat(marker.hasOwnData()).isTrue();
+
+        Files.delete(directory);
+        marker.retryWrite();
+        assertThat(new RebuildMarker(directory).hasOwnData()).isTrue();
+    }
+
     private static final HostPort DONOR = new HostPort("10.0.1.22", 3306);
 
     @TempDir

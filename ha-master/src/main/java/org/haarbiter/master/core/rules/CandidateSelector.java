@@ -258,7 +258,8 @@ public final class CandidateSelector {
             return excluded;
         }
         return new Block(
-                "cannot prove that no write is lost: " + (proofGap != null ? proofGap : noProvedCandidateReason(snapshot, sealed))
+                "cannot prove that no write is lost: "
+                        + (proofGap != null ? proofGap : noProvedCandidateReason(snapshot, sealed))
                         + describeRestores(snapshot, sealed),
                 Remedy.manualRecovery(snapshot));
     }
@@ -271,7 +272,7 @@ public final class CandidateSelector {
                 || (lastReport != null && lastReport.report().rebuilding());
         return reset
                 ? "writes that " + primary
-                        + " acknowledged during or after its log reset or restore may be lost (after a reset,"
+                        + " acknowledged since its log was reset, closed or restored may be lost (after a reset,"
                         + " a rebuild exports them to a file); no earlier write is lost"
                 : "lossless";
     }
@@ -510,7 +511,9 @@ public final class CandidateSelector {
 
     private static String noProvedCandidateReason(GroupSnapshot snapshot, List<ReceivedReport> sealed) {
         Position minPosition = snapshot.adopted().parsedMinPosition();
-        return !sealed.isEmpty() && sealed.stream().noneMatch(replica -> replica.received().covers(minPosition))
+        return !sealed.isEmpty()
+                        && sealed.stream()
+                                .noneMatch(replica -> replica.received().covers(minPosition))
                 ? "no sealed replica has " + minPosition.abbreviated() + ", which may contain acknowledged writes"
                 : noCandidateReason(sealed);
     }

@@ -47,12 +47,16 @@ final class PrimaryFailureRules {
         }
         return primary == null
                         || !primary.report().rebuilding()
-                        || primary.report().writableEpoch() != group.epoch()
-                ? new Skip("the log of " + group.primary() + " was not reset")
+                        // The agent of a MySQL or MariaDB server may have fenced it already.
+                        || !(group.positionKind().gtidBased()
+                                ? !LosslessProof.wasRestarted(group, primary)
+                                : primary.report().writableEpoch() == group.epoch())
+                ? new Skip("the log of " + group.primary() + " was not reset or closed")
                 : FailoverInitiator.startIfReady(
                         snapshot,
                         Trigger.PRIMARY_RESET,
-                        "the log of " + group.primary() + " was reset: replicas would skip its new transactions");
+                        "the log of " + group.primary()
+                                + " was reset or closed: replicas would miss its new transactions");
     }
 
     /**

@@ -80,7 +80,7 @@ public enum Rule {
             "When the primary's process is alive but does not respond, it is killed and a replica is promoted.",
             PrimaryFailureRules::checkHung),
     PRIMARY_RESET(
-            "When the binary log of a MySQL or MariaDB primary was reset, a replica with all earlier writes is promoted; later writes may be lost, and the old primary must be rebuilt.",
+            "When the binary log of a MySQL or MariaDB primary was reset or closed, a replica with all earlier writes is promoted; later writes may be lost, and the old primary must be rebuilt.",
             PrimaryFailureRules::checkReset),
     PRIMARY_UNREACHABLE(
             "When the primary is unreachable from both the masters and its replicas, a replica is promoted. A lossless group does not wait for the heartbeat timeout if the primary's host responds to no probe from its replicas.",

@@ -17,8 +17,12 @@ import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.sql.Statement;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.haarbiter.agent.engine.Engine;
@@ -39,7 +43,9 @@ import org.haarbiter.common.model.Severity;
 import org.haarbiter.common.tls.TestCa;
 import org.haarbiter.common.tls.TlsSettings;
 import org.haarbiter.system.RootPrivileges;
+import org.haarbiter.testkit.Jdbc;
 import org.haarbiter.testkit.MariadbServer;
+import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.ReplicatedGroup;
 import org.haarbiter.testkit.ServerBinaries;
 import org.haarbiter.testkit.ServerSpec;
@@ -114,39 +120,46 @@ class MariadbEngineIT extends SqlContract {
 
     private static void awaitWaitingSession(EngineNode<SqlServer> primary) {
         Polling.await("a commit waits", EngineNode.TIMEOUT)
-                .until(() -> query(primary, "SELECT COUNT(*) FROM (" + WAITING_SESSION_SQL + ") W").equals("1"));
+                .until(() -> query(primary, "SELECT COUNT(*) FROM (" + WAITING_SESSION_SQL + ") W")
+                        .equals("1"));
     }
 
     /** The assumption behind the next tests, and the report that keeps such a commit from being lost. */
     @Test
     void cancelledCommitSucceedsWithoutAckAndIsReportedAfterRestarts() throws Exception {
         EngineNode<SqlServer> primary = startPrimaryWithoutReplica();
-        CompletableFuture<Void> write = CompletableFuture.runAsync(() -> execute(primary, "INSERT INTO app.writes VALUES (1)"));
+        CompletableFuture<Void> write =
+                CompletableFuture.runAsync(() -> execute(primary, "INSERT INTO app.writes VALUES (1)"));
         awaitWaitingSession(primary);
         primary.server.executeAsRoot("KILL QUERY " + query(primary, WAITING_SESSION_SQL));
         assertThat(write).succeedsWithin(EngineNode.TIMEOUT);
 
-        Observation reported = primary.await("the commit is reported", obs -> !obs.ackStatus().cancelledUpTo().isEmpty());
+        Observation reported = primary.await(
+                "the commit is reported",
+                obs -> !obs.ackStatus().cancelledUpTo().isEmpty());
         assertThat(reported.ackStatus().cancelledUpTo()).isEqualTo(reported.applied());
         primary.close();
         primary.server.kill9();
         primary.server.awaitExit(EngineNode.TIMEOUT);
         primary.server.restart();
         nodes.set(0, newNode(primary.server, TestAccount.AGENT.password()));
-        assertThat(nodes.get(0).awaitState(ServerState.RUNNING).ackStatus().cancelledUpTo()).isEqualTo(reported.applied());
+        assertThat(nodes.get(0).awaitState(ServerState.RUNNING).ackStatus().cancelledUpTo())
+                .isEqualTo(reported.applied());
     }
 
     @Test
     void stalledCommitFailsAndLaterOnesCannotBeCancelled() throws Exception {
         EngineNode<SqlServer> primary = startPrimaryWithoutReplica();
-        assumeTrue(!hasProblem(primary.probe(), ProblemCode.CONNECTION_RESET_UNAVAILABLE), RESET_PREREQUISITE);
+        assumeTrue(!hasProblem(primary.probe(), ProblemCode.CONNECTION_RESET_UNAVAILABLE), "needs SOCK_DESTROY");
         ExecutorService clients = Executors.newCachedThreadPool();
         try {
             Future<?> first = clients.submit(() -> write(primary, 1));
             awaitWaitingSession(primary);
             Future<?> second = clients.submit(() -> write(primary, 2));
             String queuedSql = "SELECT COALESCE(MAX(ID), 0) FROM information_schema.PROCESSLIST WHERE STATE='Commit'";
-            primary.await("the first client's error", obs -> first.isDone() && !query(primary, queuedSql).equals("0"));
+            primary.await(
+                    "the first client's error",
+                    obs -> first.isDone() && !query(primary, queuedSql).equals("0"));
             assertThat(first).failsWithin(Duration.ZERO);
 
             primary.server.executeAsRoot("KILL QUERY " + query(primary, queuedSql));
@@ -155,7 +168,10 @@ class MariadbEngineIT extends SqlContract {
             assertThat(second).isNotDone();
             fence(primary);
             assertThat(second).failsWithin(EngineNode.TIMEOUT);
-            assertThat(primary.await("fenced", obs -> !obs.writable()).ackStatus().cancelledUpTo()).isEmpty();
+            assertThat(primary.await("fenced", obs -> !obs.writable())
+                            .ackStatus()
+                            .cancelledUpTo())
+                    .isEmpty();
         } finally {
             clients.shutdownNow();
         }
@@ -170,11 +186,19 @@ class MariadbEngineIT extends SqlContract {
         List<Process> clients = new ArrayList<>();
         for (String user : users) {
             primary.server.executeAsRoot(
-                    "SET sql_log_bin=0", "CREATE USER " + user + "@localhost", "GRANT INSERT ON app.* TO " + user + "@localhost");
+                    "SET sql_log_bin=0",
+                    "CREATE USER " + user + "@localhost",
+                    "GRANT INSERT ON app.* TO " + user + "@localhost");
         }
         for (String user : users) {
             clients.add(new ProcessBuilder(
-                            "mariadb", "--no-defaults", "-S", primary.server.socket().toString(), "-u", user, "-e",
+                            "mariadb",
+                            "--no-defaults",
+                            "-S",
+                            primary.server.socket().toString(),
+                            "-u",
+                            user,
+                            "-e",
                             "INSERT INTO app.writes VALUES (" + clients.size() + ")")
                     .start());
             resources.add(clients.get(clients.size() - 1)::destroyForcibly);
@@ -192,7 +216,7 @@ class MariadbEngineIT extends SqlContract {
         primary.server.executeAsRoot(
                 "SET sql_log_bin=0", "CREATE TABLE app.large (id INT PRIMARY KEY, data MEDIUMBLOB)");
         CompletableFuture<Void> write = CompletableFuture.runAsync(() -> {
-            try (Connection client = primary.server.connect(TestAccount.APP);
+            try (Connection client = Jdbc.connect(primary.server.url(TestAccount.APPLICATION));
                     Statement statement = client.createStatement()) {
                 client.setNetworkTimeout(Runnable::run, (int) EngineNode.TIMEOUT.toMillis());
                 statement.execute("INSERT INTO app.large SELECT seq, REPEAT('x', 1000000) FROM app.seq_1_to_50");
@@ -201,8 +225,36 @@ class MariadbEngineIT extends SqlContract {
             }
         });
         // 50 MB take 4 s at 100 Mbit/s.
-        long waitedMillis = primary.await("a long wait", obs -> obs.waitingMillis() > 1_000).waitingMillis();
+        long waitedMillis =
+                primary.await("a long wait", obs -> obs.waitingMillis() > 1_000).waitingMillis();
         assertThat(!write.isDone() || waitedMillis > 4_000).isTrue();
+    }
+
+    @Test
+    void detectsBinaryLogThatFailedRotationHasClosed() throws Exception {
+        startLosslessGroup(2);
+        EngineNode<SqlServer> primary = nodes.get(0);
+        EngineNode<SqlServer> replica = nodes.get(1);
+        failRotation(replica);
+        awaitBlocker(replica, ProblemCode.UNSAFE_SERVER_SETTING, "turned its binary log off");
+        assertThat(replica.probe().rebuilding()).isFalse();
+
+        replica.engine.seal(EngineNode.TIMEOUT);
+        failRotation(primary);
+        // No replica acknowledges this.
+        primary.write(1);
+        assertThatThrownBy(() -> primary.engine.drain(EngineNode.TIMEOUT)).hasMessageContaining("binary logging");
+        Observation closed = primary.await("its data is marked", Observation::rebuilding);
+        assertThat(closed.writable()).isFalse();
+        assertThat(closed.problems().get(0).code()).isEqualTo(ProblemCode.REBUILD_REQUIRED);
+    }
+
+    /** The server cannot create the file in which it records the next log's name. */
+    private static void failRotation(EngineNode<SqlServer> node) throws Exception {
+        Path obstacle = Files.createDirectory(Path.of(query(node, "SELECT @@global.log_bin_basename") + ".~rec~"));
+        assertThatThrownBy(() -> node.server.executeAsRoot("FLUSH NO_WRITE_TO_BINLOG BINARY LOGS"))
+                .isInstanceOf(SQLException.class);
+        Files.delete(obstacle);
     }
 
     private static Void write(EngineNode<SqlServer> node, long id) throws ClientException {
@@ -456,11 +508,11 @@ class MariadbEngineIT extends SqlContract {
                 "the dump thread's exit",
                 obs -> query(primary, stuckThreadsQuery).equals("0"));
         primary.await("no sync replica connected", obs -> obs.syncReplicas() == 0);
-        assertThat(write).as("the commit still waits for a replica").isNotDone();
+        // Its client's connection has been reset, so only the row shows the commit.
+        assertThat(rows(primary)).as("the commit still waits for a replica").isEmpty();
 
         replica.server.executeAsRoot("START SLAVE");
-        primary.await("the commit", obs -> write.isDone());
-        write.get();
+        primary.await("the commit", obs -> write.isDone() && rows(primary).contains(1L));
         awaitRow(replica, 1);
     }
 

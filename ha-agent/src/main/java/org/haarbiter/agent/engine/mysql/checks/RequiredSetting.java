@@ -40,6 +40,12 @@ public record RequiredSetting(String name, String value, Method method, boolean 
                     "The agent cannot see replication filters and locks."),
             new RequiredSetting("innodb_flush_log_at_trx_commit", "1", Method.ONLINE, true, LOSES_WRITES),
             new RequiredSetting(
+                    "binlog_error_action",
+                    "ABORT_SERVER",
+                    Method.ONLINE,
+                    true,
+                    "After an error in the binary log, commits succeed without reaching a replica."),
+            new RequiredSetting(
                     "relay_log_recovery",
                     "OFF",
                     Method.RESTART,

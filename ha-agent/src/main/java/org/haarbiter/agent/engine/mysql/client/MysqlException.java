@@ -18,6 +18,10 @@ public final class MysqlException extends Exception {
     public static final Set<Integer> ACCOUNT_ERRORS = Set.of(ACCESS_DENIED, 1820, 1862, 3118, 4151);
 
     public static final int LOCK_WAIT_TIMEOUT = 1205;
+
+    /** The server's error code for a statement that needs an open binary log. */
+    public static final int NO_BINARY_LOGGING = 1381;
+
     public static final int MISSING_PRIVILEGE = 1227;
 
     private static final int TOO_MANY_CONNECTIONS = 1040;

@@ -133,6 +133,7 @@ public final class RebuildCoordinator {
      * replicas skip. Only the probe thread calls this, with every observation.
      */
     public void detectLogReset(Observation observation) {
+        marker.retryWrite();
         if (!observation.writable()) {
             resetDetector.onReadOnly();
             return;
@@ -150,6 +151,19 @@ public final class RebuildCoordinator {
                 marker.writeLogReset();
             } catch (IOException e) {
                 LOG.error("cannot record the binary log reset", e);
+            }
+        }
+    }
+
+    /** Records that a server that may have been writable no longer writes its binary log. */
+    public synchronized void onLogClosed() {
+        if (marker.content() == null) {
+            LOG.error(
+                    "the server has turned its binary log off, so its commits neither reach a replica nor wait for one");
+            try {
+                marker.writeLogClosed();
+            } catch (IOException e) {
+                LOG.error("cannot record that the binary log is off", e);
             }
         }
     }
