@@ -36,6 +36,9 @@ final class MemberProblemFinder {
      */
     static final long HIGH_LAG_MILLIS = 10_000;
 
+    /** How long a connected replica may make no progress on what it lacks. One large transaction may take seconds. */
+    private static final long GAP_NANOS = 30_000_000_000L;
+
     /** With this many failures, retries are unlikely to help, and an operator is alerted. */
     private static final int CRITICAL_REBUILD_FAILURES = 3;
 
@@ -371,6 +374,14 @@ final class MemberProblemFinder {
                             ? DISK_FULL_REMEDY
                             : "Check its replication status for network, account or purged-log errors."));
         }
+        if (hasLastingGap(adoptedGroup, lastReport)) {
+            found.add(Problem.warning(
+                    ProblemCode.REPLICATION_GAP,
+                    "The replica is connected to " + primary + ", but has not received older writes for "
+                            + GAP_NANOS / 1_000_000_000 + " s.",
+                    "Check its replication filters and server ID. If the gap stays, run 'hactl fence " + name + " "
+                            + report.member() + " --reason ...', then 'hactl rebuild' and 'hactl unfence'."));
+        }
         if (!report.applying()) {
             found.add(Problem.warning(
                     ProblemCode.REPLICATION_APPLIER_STOPPED,
@@ -429,6 +440,25 @@ final class MemberProblemFinder {
         }
     }
 
+    /** True if a connected replica has long been behind, and either receives nothing or receives only later writes. */
+    private boolean hasLastingGap(Group adoptedGroup, ReceivedReport replica) {
+        long cutoffNanos = snapshot.nowNanos() - GAP_NANOS;
+        Position newest = snapshot.positions().newest();
+        if (newest == null
+                || adoptedGroup.positionKind().streamed()
+                || replica.report().positionKind() != adoptedGroup.positionKind()
+                || replica.since().sourceNanos() > cutoffNanos
+                || replica.received().covers(newest)
+                || snapshot.positions().caughtUpNanos(replica.received()) > cutoffNanos) {
+            return false;
+        }
+        Position minPosition = adoptedGroup.parsedMinPosition();
+        return replica.since().receivedNanos() <= cutoffNanos
+                || (adoptedGroup.positionKind().gtidBased()
+                        && !replica.received().covers(minPosition)
+                        && !minPosition.covers(adoptedGroup.committedPart(replica.received())));
+    }
+
     /** Lists the members that run an older version than the given member, with their versions. */
     private String olderVersions(MemberReport report) {
         return snapshot.reports().values().stream()
@@ -455,6 +485,13 @@ final class MemberProblemFinder {
             Remedy remedy = observed.pause() != null
                     ? Remedy.run("No member rejoins during a pause. To end it", "resume " + observed.pauseScope())
                     : new Remedy("If this persists, see the rule MEMBER_JOINS in 'hactl why " + name + "'.", "");
+            if (!isMissingPurged(lastReport) && lastReport.lostOwnWrites(adoptedGroup) != null) {
+                return rebuildRemedy("To rebuild the member", report.member())
+                        .problem(
+                                ProblemCode.REPLICATION_GAP,
+                                Severity.WARNING,
+                                "The member lacks transactions that it wrote itself, which replication skips. It stays fenced.");
+            }
             return isMissingPurged(lastReport)
                     ? purgedProblem(primary, report.member())
                     : remedy.problem(
@@ -470,7 +507,8 @@ final class MemberProblemFinder {
                     .problem(
                             ProblemCode.ERRANT_TRANSACTIONS,
                             Severity.CRITICAL,
-                            message + " Some may be lost writes: they succeeded without an ack, because a client cancelled a commit.");
+                            message
+                                    + " Some may be lost writes: they succeeded without an ack, because a client cancelled a commit.");
         }
         return report.positionKind().resyncsAutomatically()
                         && adoptedGroup.policy().rebuild() == RebuildPolicy.AUTOMATIC

@@ -766,7 +766,8 @@ final class SimServer extends SimProcess {
         while (to.sentIndex < log.size()) {
             long transaction = log.get(to.sentIndex);
             int index = ++to.sentIndex;
-            if (isMysql() && to.replica.contains(transaction)) {
+            // A MySQL replica also skips what has its own server ID.
+            if (isMysql() && (to.replica.contains(transaction) || origin(transaction) == to.replica.number)) {
                 continue;
             }
             network.sendOnStream(
@@ -1347,7 +1348,7 @@ final class SimServer extends SimProcess {
                                                                 .sinceNanos()))
                                         / 1_000_000,
                         waitingCommitsText(),
-cancelledUpTo,
+                        cancelledUpTo,
                         replicaConnections()),
                 semiSync,
                 List.of(),

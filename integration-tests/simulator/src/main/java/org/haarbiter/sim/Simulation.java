@@ -40,7 +40,9 @@ public final class Simulation {
         /** {@link CatchUpFaults}. */
         CATCH_UP(11, 20),
         /** A primary is cut off from its replicas. */
-        ISOLATION(17, 20);
+        ISOLATION(17, 20),
+        /** {@link ReplicaExitFaults}. */
+        REPLICA_EXITS(4, 20);
 
         final int firstSeed;
         final int step;
@@ -222,6 +224,9 @@ public final class Simulation {
         if (ExtraFaults.EXTERNAL_REPLICAS.injectedBy(seed)) {
             new ExternalReplicaFaults(world, faults, random.split("outsider-faults")).start();
         }
+        if (ExtraFaults.REPLICA_EXITS.injectedBy(seed)) {
+            new ReplicaExitFaults(world, faults, random.split("replica exits")).start();
+        }
         if (ExtraFaults.CATCH_UP.injectedBy(seed)) {
             new CatchUpFaults(world, faults, random.split("catch-up-faults")).start();
         }
@@ -313,7 +318,8 @@ public final class Simulation {
                             || server.rebuilding
                             // Commits that wait for an ack are not in the primary's position, so they look errant on
                             // this server, which may be the only one that could acknowledge them.
-                            || world.explainJoin(group).startsWith(server.name + " has errant transactions "))) {
+                            || world.explainJoin(group).startsWith(server.name + " has errant transactions ")
+                            || world.explainJoin(group).startsWith(server.name + " is missing transactions "))) {
                 world.command(
                         new AdminCommand.Rebuild(group.name, server.name, null, 0, "operator", "errant transactions"));
             }

@@ -66,6 +66,15 @@ public enum PositionKind {
         return this == MYSQL_GTID;
     }
 
+    /**
+     * Whether a replica fetches the transactions that it once wrote itself and has lost, as after a restore. MySQL skips
+     * everything with its own server ID. So does MariaDB, unless it sends acks (seen in 10.11), and its position then
+     * hides the gap.
+     */
+    public boolean refetchesOwnWritesWithAcks() {
+        return this == MARIADB_GTID;
+    }
+
     /** Why groups of this kind cannot be lossless; null if they can. */
     public @Nullable String losslessUnsupportedReason() {
         return maxRequiredAcks() == 0 && !streamed()

@@ -1,6 +1,7 @@
 package org.haarbiter.master.core.observed;
 
 import java.util.Comparator;
+import java.util.List;
 import java.util.Objects;
 import java.util.stream.Stream;
 import org.haarbiter.common.model.ClusterNode;
@@ -329,6 +330,39 @@ public record ReceivedReport(
         return !other.purged.isEmpty() && !received.canResumeFrom(other.purged);
     }
 
+    /**
+     * The transactions of the group's history that this member wrote as a primary, if it has lost some that it cannot
+     * fetch again, as after a restore; otherwise null. It must then be rebuilt.
+     */
+    public @Nullable Position lostOwnWrites(Group group) {
+        PositionKind kind = group.positionKind();
+        if (!kind.gtidBased()
+                || kind.refetchesOwnWritesWithAcks()
+                || report.positionKind() != kind
+                || report.state() != ServerState.RUNNING
+                || !report.data().unconfirmedStart()
+                || report.serverId().isEmpty()) {
+            return null;
+        }
+        // A restore from a backup changes the server's UUID, but not the server ID by which it skips transactions.
+        Member logged = group.members().get(report.member());
+        List<String> identities = logged == null || logged.serverId().isEmpty()
+                ? List.of(report.serverId())
+                : List.of(report.serverId(), logged.serverId());
+        Position own = group.parsedMinPosition().guaranteedPart(identities, kind.parse(""));
+        return received.covers(own) ? null : own;
+    }
+
+    /** Why this member cannot catch up from the source without a rebuild, as a predicate of its name; null if it can. */
+    public @Nullable String catchUpBlocker(ReceivedReport source, Group group) {
+        if (missesPurgedFrom(source)) {
+            return "is missing transactions that " + source.report.member() + " has purged";
+        }
+        return lostOwnWrites(group) == null
+                ? null
+                : "is missing transactions that it wrote itself, which replication skips";
+    }
+
     /** True if the member was fenced or drained at this epoch, and is not writable. */
     public boolean isFenced(long epoch) {
         return report.fencedEpoch() == epoch && !report.writable();
@@ -343,12 +377,13 @@ public record ReceivedReport(
 
     /**
      * True if the member is the writable primary, and an external change has lowered its required acks below the logged
-     * value.
+     * value. A log reset also suspends them, but its fence and its failover need the logged value.
      */
     public boolean hasAcksDrift(Group group) {
         return report.member().equals(group.primary())
                 && report.instance().equals(group.primaryInstance())
                 && report.writable()
+                && !report.rebuilding()
                 && report.requiredAcks() < group.requiredAcks();
     }
 

@@ -54,7 +54,8 @@ final class FailoverCatchUp {
             return null;
         }
         List<ReceivedReport> behind = preferred.stream()
-                .filter(replica -> donor.received().covers(replica.received()) && !replica.missesPurgedFrom(donor))
+                .filter(replica -> donor.received().covers(replica.received())
+                        && replica.catchUpBlocker(donor, snapshot.adopted()) == null)
                 .toList();
         if (behind.isEmpty()) {
             return null;

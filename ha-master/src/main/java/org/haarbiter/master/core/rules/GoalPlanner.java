@@ -3,6 +3,7 @@ package org.haarbiter.master.core.rules;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -177,9 +178,7 @@ public final class GoalPlanner {
                             group.epoch(),
                             TargetRole.REBUILT,
                             donor.address(),
-                            lastReport.missesPurgedFrom(primary)
-                                    ? primary.purged().toString()
-                                    : "",
+                            requiredAfterRebuild(group, lastReport, primary),
                             0,
                             0,
                             false,
@@ -214,10 +213,13 @@ public final class GoalPlanner {
                     catchUp.position(),
                     0,
                     0,
-                    false,
+                    mayRefetchOwnWrites(group, lastReport),
                     null,
                     PeerList.NONE,
                     "it is catching up from " + catchUp.donor());
+        }
+        if (group.phase() instanceof Phase.Steady && lastReport.lostOwnWrites(group) != null) {
+            return fencedGoal(term, group, "it is missing transactions that it wrote itself, and needs a rebuild");
         }
         return group.phase() instanceof Phase.Sealing || waitsForPromotion(group, lastReport, primary)
                 ? new Goal(
@@ -246,12 +248,27 @@ public final class GoalPlanner {
                         0,
                         0,
                         // Send acks as long as the log requires them.
-                        group.durability() == Durability.LOSSLESS || group.requiredAcks() > 0,
+                        group.durability() == Durability.LOSSLESS
+                                || group.requiredAcks() > 0
+                                || mayRefetchOwnWrites(group, lastReport),
                         primary != null && primary.report().writableEpoch() == group.epoch()
                                 ? knownPosition(group, primary)
                                 : null,
                         primaryToProbe(group, primary),
                         "replica of " + source(group, member).name());
+    }
+
+    /** True if the member must send acks in any group, because a restart may have lost writes that it could not fetch otherwise. */
+    private static boolean mayRefetchOwnWrites(Group group, ReceivedReport lastReport) {
+        return group.positionKind().refetchesOwnWritesWithAcks()
+                && lastReport.report().data().unconfirmedStart();
+    }
+
+    /** What the member lacks and cannot get by replication. A copy without it, from a lagging donor, is repeated. */
+    private static String requiredAfterRebuild(Group group, ReceivedReport lastReport, ReceivedReport primary) {
+        return lastReport.missesPurgedFrom(primary)
+                ? primary.purged().toString()
+                : Objects.toString(lastReport.lostOwnWrites(group), "");
     }
 
     /**

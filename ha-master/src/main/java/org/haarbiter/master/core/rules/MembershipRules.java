@@ -62,9 +62,9 @@ final class MembershipRules {
             }
             unprovenMember = replica.name();
         }
-        Fire missingPurged = checkMissingPurged(snapshot);
-        if (missingPurged != null) {
-            return missingPurged;
+        Fire cannotCatchUp = checkCannotCatchUp(snapshot);
+        if (cannotCatchUp != null) {
+            return cannotCatchUp;
         }
         Fire outOfService = checkOutOfService(snapshot);
         if (outOfService != null) {
@@ -85,11 +85,11 @@ final class MembershipRules {
     }
 
     /**
-     * Marks a replica as out of sync if it is not receiving and is missing transactions that the primary purged before
-     * the replica was probed. It can no longer attach, so its position and its acks are final. It must be rebuilt, and
+     * Marks a replica as out of sync if it is not receiving and cannot catch up, for example because the primary purged
+     * transactions before the replica was probed. It will not attach again, so its position and its acks are final. It must be rebuilt, and
      * an in-sync member is never rebuilt.
      */
-    private static @Nullable Fire checkMissingPurged(GroupSnapshot snapshot) {
+    private static @Nullable Fire checkCannotCatchUp(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
         ReceivedReport primary = snapshot.reportOf(group.primary());
         if (primary == null
@@ -103,8 +103,14 @@ final class MembershipRules {
             ReceivedReport lastReport = snapshot.reportOf(name);
             if (lastReport == null
                     || !snapshot.isInState(ServerState.RUNNING, name)
-                    || lastReport.report().receiving()
-                    || !lastReport.missesPurgedFrom(primary)
+                    || lastReport.report().receiving()) {
+                continue;
+            }
+            String blocker = lastReport.catchUpBlocker(primary, group);
+            if (blocker == null
+                    // The source accepts a replica that only lacks its own writes, so its agent must have stopped it.
+                    || !(lastReport.missesPurgedFrom(primary)
+                            || lastReport.report().sealedEpoch() == group.epoch())
                     || !snapshot.probedAfter(primary.since().purgedNanos(), lastReport)
                     || !primary.received().covers(lastReport.received())) {
                 continue;
@@ -113,7 +119,7 @@ final class MembershipRules {
             boolean onlyReplica =
                     group.replicas().size() == 1 && primary.report().syncReplicas() <= 0;
             if (onlyReplica || othersCover(snapshot, name, lastReport)) {
-                String cause = name + " " + group.rebuildRequiredMessage(name);
+                String cause = group.rebuildRequiredMessage(name, blocker);
                 return new Fire(
                         new MemberOutOfSync(group.name(), group.epoch(), name, cause, snapshot.timestampMillis()),
                         cause);
@@ -300,8 +306,9 @@ final class MembershipRules {
                 waitReason = errantTransactions(errant, lastReport, primary);
                 continue;
             }
-            if (lastReport.missesPurgedFrom(primary)) {
-                waitReason = report.member() + " " + group.rebuildRequiredMessage(report.member());
+            String blocker = lastReport.catchUpBlocker(primary, group);
+            if (blocker != null) {
+                waitReason = group.rebuildRequiredMessage(report.member(), blocker);
                 continue;
             }
             // A known member keeps its address, or a stolen agent key could change it by leaving and rejoining.

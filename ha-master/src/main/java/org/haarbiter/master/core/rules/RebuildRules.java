@@ -122,10 +122,8 @@ public final class RebuildRules {
         if (!errant.isEmpty()) {
             return MembershipRules.errantTransactions(errant, lastReport, primary);
         }
-        return lastReport.missesPurgedFrom(primary)
-                ? member.name() + " is missing transactions that "
-                        + primary.report().member() + " has purged"
-                : null;
+        String blocker = lastReport.catchUpBlocker(primary, snapshot.adopted());
+        return blocker == null ? null : member.name() + " " + blocker;
     }
 
     /**

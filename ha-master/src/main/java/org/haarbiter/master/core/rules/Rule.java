@@ -98,7 +98,7 @@ public enum Rule {
             "When too few sync replicas are left, the required acks are lowered; to zero only if the group's policy allows it.",
             SemiSyncRules::check),
     MEMBER_OUT_OF_SYNC(
-            "A replica that has exited, is missing transactions that the primary has purged, or was fenced by an operator is marked out of sync once all other replicas have everything it may have acknowledged.",
+            "A replica that has exited, cannot catch up by replication, or was fenced by an operator is marked out of sync once all other replicas have everything it may have acknowledged.",
             MembershipRules::checkOutOfSync),
     MEMBER_JOINS(
             "A fenced member joins as a replica, unless it missed a switch and has errant transactions. A flapping member waits up to 20 s each time.",
@@ -113,7 +113,7 @@ public enum Rule {
             "Once the primary requires more acks, the log records that, and the lossless proof may rely on it.",
             SemiSyncRules::checkIncrease),
     MEMBER_REBUILD(
-            "If the group's policy allows it, a MySQL or MariaDB member that has diverged or is missing purged transactions is rebuilt, unless it may have the only copy of an acknowledged write. The groups with the least redundancy get the fleet's slots first.",
+            "If the group's policy allows it, a MySQL or MariaDB member that has diverged or cannot catch up by replication is rebuilt, unless it may have the only copy of an acknowledged write. The groups with the least redundancy get the fleet's slots first.",
             RebuildRules::checkStart),
 
     EVACUATE(

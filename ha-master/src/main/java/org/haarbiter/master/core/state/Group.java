@@ -242,13 +242,9 @@ public record Group(
         return maintenance.overrides().fenced().containsKey(member);
     }
 
-    /**
-     * The message, without the leading member name, for a member that is missing transactions that the primary has
-     * purged.
-     */
-    public String rebuildRequiredMessage(String member) {
-        return "is missing transactions that " + primaryTerm.primary() + " has purged: hactl rebuild " + name + " "
-                + member + " --reason ...";
+    /** The message for a member that needs a rebuild, with the command. The cause is a predicate of the member's name. */
+    public String rebuildRequiredMessage(String member, String cause) {
+        return member + " " + cause + ": hactl rebuild " + name + " " + member + " --reason ...";
     }
 
     /** True if the member is a single server that is recorded by host name. A cluster reports its nodes' addresses itself. */
@@ -482,7 +478,8 @@ public record Group(
     }
 
     Group withMinPositionCovering(String position) {
-        return with(builder -> builder.minPosition = parsedMinPosition().union(positionKind.parse(position)).toString());
+        return with(builder -> builder.minPosition =
+                parsedMinPosition().union(positionKind.parse(position)).toString());
     }
 
     Group withUnmanagedAcks(String clients) {

@@ -65,6 +65,8 @@ import org.haarbiter.testkit.SqlServer;
 import org.haarbiter.testkit.TestAccount;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** The contract that MySQL and MariaDB share. */
 abstract class SqlContract extends EngineContract<SqlServer> {
@@ -404,10 +406,10 @@ abstract class SqlContract extends EngineContract<SqlServer> {
 
         executeWithoutBinlog(replica.server, "INSERT INTO app.writes VALUES (901)");
         // After this many replication restarts, MariaDB may need the agent's workaround, which runs only during probes.
+        // The client's connection is then reset, so only the row shows the commit.
         CompletableFuture<Void> write =
                 CompletableFuture.runAsync(() -> execute(primary, "INSERT INTO app.writes VALUES (901)"));
-        primary.await("the commit", obs -> write.isDone());
-        write.get();
+        primary.await("the commit", obs -> write.isDone() && rows(primary).contains(901L));
         assertThat(awaitBlocker(replica, ProblemCode.APPLIER_ERROR, "error 1062")
                         .toString())
                 .contains("Duplicate entry '901'")
@@ -1050,6 +1052,25 @@ abstract class SqlContract extends EngineContract<SqlServer> {
      * A deadlock: the end of the rebuild waits for commits, the commits wait for a replica, and the only replica waits
      * for the rebuild.
      */
+    /** What the masters assume of a former primary that was restored, and so lacks its own writes. */
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void replicaFetchesWritesWithItsServerIdOnlyAsItsPositionKindSays(boolean sendsAcks) throws Exception {
+        startNodes(2);
+        EngineNode<SqlServer> source = nodes.get(0);
+        EngineNode<SqlServer> replica = nodes.get(1);
+        source.engine.promote(new PromoteRequest(1, "", 0), () -> true, EngineNode.TIMEOUT);
+        source.server.executeAsRoot("SET GLOBAL server_id=" + replica.server.serverId());
+        source.write(1);
+        source.server.executeAsRoot("SET GLOBAL server_id=" + source.server.serverId());
+        source.write(2);
+        replica.engine.follow(new FollowRequest(source.server.address(), sendsAcks), EngineNode.TIMEOUT);
+        replica.await("the later write", obs -> rows(replica).contains(2L));
+        assertThat(rows(replica).contains(1L))
+                .isEqualTo(sendsAcks
+                        && replica.engine.capabilities().positionKind().refetchesOwnWritesWithAcks());
+    }
+
     @Test
     void waitingCommitsDoNotBlockRebuildOfOnlyReplica() throws Exception {
         startLosslessGroup(2);
