@@ -69,7 +69,7 @@ final class DataCompleteness {
         this.neverAdopted = knownEpoch == 0;
         this.lostAtEarlierRestart = completeInstance.equals(AgentCore.LOST);
         // It is not yet known whether the server has restarted since the previous agent's last probe.
-        this.complete = capabilities.historySurvivesRestart() || knownEpoch == 0;
+        this.complete = (capabilities.historySurvivesRestart() && !lostAtEarlierRestart) || knownEpoch == 0;
     }
 
     /** True if the server has all data it ever acknowledged. */
@@ -92,7 +92,7 @@ final class DataCompleteness {
 
     /** The marker to persist for this member's next agent; empty to leave the stored marker unchanged. */
     String marker(@Nullable Observation server) {
-        return lostAtEarlierRestart
+        return lostAtEarlierRestart || !missingPosition.isEmpty()
                 ? AgentCore.LOST
                 : complete && startConfirmed() && !awaitingFirstResponse && server != null ? server.instance() : "";
     }
@@ -101,10 +101,10 @@ final class DataCompleteness {
      * Detects lost data. An operator or a command may stop replication in a way that discards unapplied transactions.
      */
     void detectLoss(Observation before, Observation current) {
-        if (capabilities.historySurvivesRestart()
-                || capabilities.positionKind().resyncsAutomatically()
+        if (!capabilities.positionKind().gtidBased()
                 || !before.instance().equals(current.instance())
                 || before.writable()
+                || current.writable()
                 || current.received().equals(before.received())) {
             return;
         }
@@ -125,6 +125,7 @@ final class DataCompleteness {
         catchUpTarget = "";
         complete &= capabilities.historySurvivesRestart();
         awaitingFirstResponse = true;
+        lostAtEarlierRestart |= !missingPosition.isEmpty();
         missingPosition = "";
         relayLogIntact = false;
         mayHaveWritten = false;
@@ -181,6 +182,7 @@ final class DataCompleteness {
             }
         }
         lostAtEarlierRestart &= !complete;
+        missingPosition = complete ? "" : missingPosition;
     }
 
     private void confirmStart(Observation current, Goal goal) {

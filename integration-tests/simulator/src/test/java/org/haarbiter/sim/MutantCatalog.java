@@ -403,13 +403,14 @@ final class MutantCatalog {
                     "other -> true,",
                     12_000),
             mutant(
+                    ExtraFaults.REPLICA_EXITS,
                     "a dead replica is marked out of sync although too few of the others have its writes",
+                    InvariantChecker.UNDER_REPLICATED,
                     master("rules/MembershipRules"),
                     "&& holders >= group.requiredAcks()",
-                    "&& holders >= 0",
-                    12_000),
+                    "&& holders >= 0"),
             mutant(
-                    ExtraFaults.EXTERNAL,
+                    ExtraFaults.EXTERNAL_REPLICAS,
                     "a cancelled commit does not enter the minimum position",
                     LOST_WRITE,
                     master("rules/CancelledCommitsRule"),
@@ -431,7 +432,7 @@ final class MutantCatalog {
             mutant(
                     "a restarted agent assumes that its server's history is complete",
                     agent("DataCompleteness"),
-                    "this.complete = capabilities.historySurvivesRestart() || knownEpoch == 0;",
+                    "this.complete = (capabilities.historySurvivesRestart() && !lostAtEarlierRestart) || knownEpoch == 0;",
                     "this.complete = true;",
                     12_000),
             mutant(
