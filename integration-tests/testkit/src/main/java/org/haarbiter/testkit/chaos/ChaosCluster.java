@@ -96,7 +96,7 @@ final class ChaosCluster implements AutoCloseable {
         String name = side.get(0).name();
         return switch (fault.kind()) {
             case KILL -> host(name).kill();
-            case HANG -> host(name).hang();
+            case HANG -> host(name).hang(fault.isPermanent());
             case PAUSE, POWER_OFF -> stopHosts(side, everything, fault.kind() == ScheduledFault.Kind.PAUSE);
             case RESTART -> {
                 disconnectMysqlClients(name, notes);

@@ -1,5 +1,6 @@
 package org.haarbiter.testkit.chaos;
 
+import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -81,18 +82,24 @@ record EpisodeRoles(List<String> members, List<String> masters, List<String> sit
 
     /**
      * True if {@code hactl why} promised that writes resume although the permanent faults stay. A member whose fault is healed counts as
-     * failed too, because it may return without the history that a failover needs.
+     * failed too if it may return without the history that a failover needs: a restarted replica, or a replaced primary.
      */
     boolean promisesWrites(List<WhyView.Guarantee> guarantees, List<ScheduledFault> faults) {
         Set<String> lost = lostHosts(faults);
-        Set<String> failed = affectedMembers(faults);
+        Set<String> affected = affectedMembers(faults);
         if (!keepsQuorum(faults)) {
-            return failed.isEmpty() && survives(guarantees, "Masters lose quorum");
+            return affected.isEmpty() && survives(guarantees, "Masters lose quorum");
         }
         if (members.stream().noneMatch(lost::contains)) {
             return true;
         }
-        boolean primary = failed.contains(members.get(0));
+        Set<String> failed = new HashSet<>(affectedMembers(faults.stream()
+                .filter(fault -> fault.isPermanent() || fault.kind().mayRestartServer())
+                .toList()));
+        boolean primary = affected.contains(members.get(0));
+        if (primary) {
+            failed.add(members.get(0));
+        }
         return switch (failed.size()) {
             case 1 -> survives(guarantees, primary ? "Primary fails" : "Replica fails");
             case 2 -> primary && survives(guarantees, "Primary and a replica fail");

@@ -351,7 +351,8 @@ final class EpisodeRunner {
                         switches,
                         ack.id(),
                         timeline.wallClockMillis(ack.sentNanos()),
-                        nextSurvivorMillis(clients, lost, ack))
+                        nextSurvivorMillis(clients, lost, ack),
+                        lossMillis)
                         .stream())
                 .findFirst()
                 .ifPresent(violations::add);

@@ -54,6 +54,11 @@ record ScheduledFault(Kind kind, Target target, long startMillis, long durationM
             return this == KILL || this == HANG || this == POWER_OFF || this == ISOLATE;
         }
 
+        /** True if a server that it hits may be restarted, by the fault or by its agent. */
+        boolean mayRestartServer() {
+            return this == KILL || this == HANG || this == POWER_OFF || this == RESTART;
+        }
+
         boolean appliesTo(Target target) {
             return switch (this) {
                 case SWITCHOVER -> target == Target.PRIMARY;

@@ -173,16 +173,23 @@ final class SupervisedHost {
         main.process.terminate();
     }
 
-    /** Suspends the server or master, or keeps it down if it is down. If its agent kills it, the next process is not affected. */
-    synchronized Closeable hang() {
+    /**
+     * Suspends the server or master, or keeps it down if it is down.
+     *
+     * @param permanent true to keep it down if its agent kills it. Otherwise the next process is not affected
+     */
+    synchronized Closeable hang(boolean permanent) {
         if (!main.process.isAlive()) {
             return kill();
         }
+        int holds = permanent ? 1 : 0;
+        main.holds += holds;
         hangs++;
         hungPid = main.process.pid();
         main.process.freeze();
         return () -> {
             synchronized (this) {
+                main.holds -= holds;
                 if (--hangs == 0 && pauses == 0) {
                     main.process.thaw();
                 }

@@ -7,6 +7,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.haarbiter.common.api.SwitchView;
@@ -21,6 +22,11 @@ final class WriteChecks {
     /** The API has a switch's proof only as text. Any other wording counts as a claim of no loss, so a new one cannot hide a loss. */
     private static final Pattern ADMITS_LOSS =
             Pattern.compile("may be missing|may be lost|lost at least|writes lost in the restarts|data loss accepted");
+
+    private static final Pattern BOUNDS_LOSS = Pattern.compile("may be missing the last (\\d+) ms");
+
+    /** The clients time their writes themselves, on a loaded machine. */
+    private static final long BOUND_SLACK_MILLIS = 500;
 
     private WriteChecks() {}
 
@@ -101,16 +107,16 @@ final class WriteChecks {
      *
      * @param sentMillis when the write was sent, on the wall clock
      * @param survivorMillis when the first surviving write that began after the lost one was acknowledged
+     * @param lossMillis the longest period of lost writes; a switch that states a shorter one admits too little
      */
     static Optional<Violation> checkClaims(
-            List<SwitchView> switches, long lostId, long sentMillis, long survivorMillis) {
+            List<SwitchView> switches, long lostId, long sentMillis, long survivorMillis, long lossMillis) {
         List<SwitchView> later = switches.stream()
                 .filter(view ->
                         view.durationMillis() == null || view.startedAtMillis() + view.durationMillis() >= sentMillis)
                 .filter(view -> view.startedAtMillis() <= survivorMillis)
                 .toList();
-        if (later.stream()
-                .anyMatch(view -> ADMITS_LOSS.matcher(view.safety().proof()).find())) {
+        if (later.stream().anyMatch(view -> admitsLoss(view.safety().proof(), lossMillis))) {
             return Optional.empty();
         }
         String claims = later.stream()
@@ -120,5 +126,12 @@ final class WriteChecks {
                 Kind.FALSE_CLAIM,
                 "write " + lostId + " is lost, but the audit log has "
                         + (later.isEmpty() ? "no switch at that time" : claims)));
+    }
+
+    private static boolean admitsLoss(String proof, long lossMillis) {
+        Matcher bound = BOUNDS_LOSS.matcher(proof);
+        return bound.find()
+                ? lossMillis <= Long.parseLong(bound.group(1)) + BOUND_SLACK_MILLIS
+                : ADMITS_LOSS.matcher(proof).find();
     }
 }

@@ -48,6 +48,8 @@ class EpisodesTest {
         "power-off:other-site@0+never, true",
         "power-off:site@0+never, false",
         "kill:primary@0+never restart:replica1@0+0, false",
+        "kill:primary@0+never drop-outbound:replica1@0+1, true",
+        "kill:replica1@0+never isolate:primary@0+1, false",
         "kill:leader@0+never power-off:site@0+2, true",
         "kill:leader@0+never kill:follower@0+never, true",
         "kill:leader@0+never kill:follower@0+never kill:primary@0+2, false"

@@ -51,12 +51,23 @@ class WriteChecksTest {
         List<SwitchView> switches = List.of(
                 switchAt(100, "most advanced replica, which may be missing the last writes"),
                 switchAt(200, "lossless"));
-        assertThat(WriteChecks.checkClaims(switches, 7, 105, 300)).isEmpty();
-        assertThat(WriteChecks.checkClaims(switches, 7, 150, 300).orElseThrow().message())
+        assertThat(WriteChecks.checkClaims(switches, 7, 105, 300, 0)).isEmpty();
+        assertThat(WriteChecks.checkClaims(switches, 7, 150, 300, 0)
+                        .orElseThrow()
+                        .message())
                 .contains("\"lossless\"");
-        assertThat(WriteChecks.checkClaims(switches, 7, 250, 300).orElseThrow().message())
+        assertThat(WriteChecks.checkClaims(switches, 7, 250, 300, 0)
+                        .orElseThrow()
+                        .message())
                 .contains("no switch");
-        assertThat(WriteChecks.checkClaims(switches, 7, 20, 50)).isPresent();
+        assertThat(WriteChecks.checkClaims(switches, 7, 20, 50, 0)).isPresent();
+    }
+
+    @Test
+    void switchThatUnderstatesItsLossIsFalseClaim() {
+        List<SwitchView> switches = List.of(switchAt(100, "it may be missing the last 300 ms of writes"));
+        assertThat(WriteChecks.checkClaims(switches, 7, 50, 300, 300)).isEmpty();
+        assertThat(WriteChecks.checkClaims(switches, 7, 50, 300, 9_000)).isPresent();
     }
 
     private static SwitchView switchAt(long millis, String proof) {
