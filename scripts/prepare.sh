@@ -69,7 +69,8 @@ build() {
   say "creating the class archives, which speed up each start"
   # Without the archive, masters only start more slowly. The error has already been printed.
   "$home/scripts/archive-classes.sh" || true
-  mv "$home/target/.building" "$stamp"
+  # The benchmarks include the testkit.
+  touch -r "$home/target/.building" "$stamp" "$home/integration-tests/testkit/target/.built"
   exec 9>&-
 }
 

@@ -81,12 +81,14 @@ lock_build
 output=target/tests
 mkdir -p "$output"
 
-# A digest of the checkout's files and their modes. It includes the user, who determines which tests are skipped.
+# A digest of the checkout's files and their modes. It includes the user, who determines which tests are skipped, and omits logs, such
+# as this script's redirected output.
 tree_digest() {
+  local files=(. \( -name target -o -name .git -o -name .idea -o -name .vscode -o -name '*.log' -o -name nohup.out \) -prune -o -type f)
   {
     id -u
-    find . \( -name target -o -name .git -o -name .idea \) -prune -o -type f -printf '%m %p\n'
-    find . \( -name target -o -name .git -o -name .idea \) -prune -o -type f -exec sha256sum {} +
+    find "${files[@]}" -printf '%m %p\n'
+    find "${files[@]}" -exec sha256sum {} +
   } | LC_ALL=C sort | sha256sum
 }
 
@@ -119,7 +121,7 @@ run_job() {
     arguments+=("-Dit.java=$home/integration-tests/system-tests/src/test/netns-jvm/bin/java")
   {
     # Maven continues after a failed test, and the report decides the exit code.
-    if ! maven_tests "$job" --fail-at-end -Dmaven.test.failure.ignore=true "${arguments[@]}" 2>&1 | tee "$directory/maven.log" | progress "$job"; then
+    if ! maven_tests "$job" --fail-at-end -Dmaven.test.failure.ignore=true "${arguments[@]}" 2>&1 9>&- | tee "$directory/maven.log" | progress "$job"; then
       grep --text -m 1 -A 40 'BUILD FAILURE' "$directory/maven.log" || tail -n 40 "$directory/maven.log"
       echo "Maven failed, so some tests may not have run: see $directory/maven.log." >&3
     fi
@@ -132,7 +134,11 @@ run_job() {
   [[ $job != gate/* ]] || return 0
   if run_java testkit org.haarbiter.report.TestReport "$home" "$job" >"$directory/report.txt"; then
     result=passed
-    [ "$(tree_digest)" != "$tree" ] || echo "$tree" >"$directory/passed"
+    if [ "$(tree_digest)" = "$tree" ]; then
+      echo "$tree" >"$directory/passed"
+    else
+      say "a file of the checkout has changed during this run, so --resume will repeat suite $job"
+    fi
   fi
   say "suite $job $result in $((SECONDS / 60)) min $((SECONDS % 60)) s"
 }
@@ -161,7 +167,8 @@ start_job() {
       mkdir "$cgroups/ha-arbiter-$$-${1#*/}"
       echo "$BASHPID" >"$cgroups/ha-arbiter-$$-${1#*/}/cgroup.procs"
     fi
-    exec setsid bash -c "set -euo pipefail; $(declare -p home output limit started tree); $(declare -f); run_job $1" 9>&-
+    # The job keeps the build's lock, because it outlives this script after SIGKILL. A server that a test leaves behind must not.
+    exec setsid bash -c "set -euo pipefail; $(declare -p home output limit started tree); $(declare -f); run_job $1"
   ) &
   running+=($!)
   await_jobs $((limit - 1))

@@ -21,6 +21,7 @@ class BenchmarksIT {
     static List<String> commands() {
         return List.of(
                 "failover --engine mariadb --baseline script --runs 1 --rate 100",
+                "failover --engine mysql --baseline script --members 3 --runs 1 --rate 100",
                 "peers --peer arbiter --engine redis --settings defaults --fault kill",
                 "masters --runs 1 --load-seconds 1",
                 "beside . 1 idle --engine mariadb --settle 0 --seconds 1",
@@ -32,6 +33,7 @@ class BenchmarksIT {
                 "site --return --groups 1",
                 "fleet --groups 1 --seconds 1 --runs 1",
                 "mass-failure --groups 40",
+                "mass-failure --sentinel --groups 1 --fault kills",
                 "growth --groups 1 --runs 1",
                 "dns --names 40 --seconds 1 --rounds 1 --rate 100",
                 "dns --conformance --packets 100",
