@@ -50,6 +50,9 @@ class Rfc2136ProviderTest {
     /** For tests in which no valid response arrives. Long enough for the invalid one to arrive on a busy machine. */
     private static final Duration SHORT_TIMEOUT = Duration.ofSeconds(2);
 
+    /** The provider waits for a genuine reply until then, and a loaded machine must have delivered the forged one. */
+    private static final Duration FORGED_REPLY_TIMEOUT = Duration.ofSeconds(8);
+
     private static final Duration TIMEOUT = Duration.ofSeconds(20);
     private static final DesiredRecords DESIRED = new DesiredRecords(
             "orders", 5, "_ha-epoch.orders", List.of(new AddressName("orders-rw", List.of("10.0.0.2"), 1)));
@@ -150,7 +153,7 @@ class Rfc2136ProviderTest {
         setEpoch("4");
         try (FakeDnsServer server =
                 server(request -> List.of(replyTo(request, Rcode.NOERROR).toWire()))) {
-            PublishOutcome outcome = publish(server, SHORT_TIMEOUT);
+            PublishOutcome outcome = publish(server, FORGED_REPLY_TIMEOUT);
             assertThat(outcome.result()).isEqualTo(Result.UNKNOWN);
             assertThat(outcome.detail()).contains("NOERROR without a valid signature");
         }
@@ -171,7 +174,7 @@ class Rfc2136ProviderTest {
         setEpoch("4");
         try (FakeDnsServer server =
                 server(request -> List.of(replyTo(request, Rcode.NXRRSET).toWire()))) {
-            PublishOutcome outcome = publish(server, SHORT_TIMEOUT);
+            PublishOutcome outcome = publish(server, FORGED_REPLY_TIMEOUT);
             assertThat(outcome.result()).isEqualTo(Result.UNKNOWN);
             assertThat(outcome.detail()).contains("NXRRSET without a valid signature");
         }
@@ -197,7 +200,7 @@ class Rfc2136ProviderTest {
             reply.addRecord(new TXTRecord(name("_ha-epoch.orders"), DClass.IN, 1, "99"), Section.ANSWER);
             return List.of(reply.toWire());
         })) {
-            PublishOutcome outcome = publish(server, SHORT_TIMEOUT);
+            PublishOutcome outcome = publish(server, FORGED_REPLY_TIMEOUT);
             assertThat(outcome.result()).isEqualTo(Result.UNKNOWN);
             assertThat(outcome.detail()).contains("without a valid signature");
             assertThat(server.updates()).isEmpty();
