@@ -158,11 +158,15 @@ class RebuildIT {
                     WriteWorkload.Config.of(4, 200).withHost(cluster.topology().clientHost()));
             SqlServer newPrimary;
             List<Long> beforeReset;
+            long resetStart;
+            long resetEnd;
             try (load) {
                 load.awaitAcknowledged(400, TIMEOUT);
                 beforeReset = load.history().ids();
+                resetStart = System.nanoTime();
                 oldPrimary.executeAsRoot(
                         engine == TestClusterSpec.Engine.MYSQL ? "RESET BINARY LOGS AND GTIDS" : "RESET MASTER");
+                resetEnd = System.nanoTime();
                 cluster.api()
                         .await(
                                 TestCluster.GROUP,
@@ -218,8 +222,12 @@ class RebuildIT {
                     saved.lines().filter(line -> line.contains("@1=")).count());
             assertThat(missing)
                     .as("acknowledged writes that the new primary is missing")
-                    .doesNotContainAnyElementsOf(beforeReset)
-                    .allSatisfy(id -> assertThat(saved).contains("@1=" + id + " "));
+                    .doesNotContainAnyElementsOf(beforeReset);
+            // A commit that was in progress during the reset can be in the deleted log, as guarantees.md says.
+            assertThat(load.history().acks())
+                    .filteredOn(ack -> missing.contains(ack.id()))
+                    .filteredOn(ack -> ack.ackedNanos() < resetStart || ack.sentNanos() > resetEnd)
+                    .allSatisfy(ack -> assertThat(saved).contains("@1=" + ack.id() + " "));
             assertThat(cluster.api().events()).anySatisfy(event -> {
                 assertThat(event.kind()).isEqualTo("rebuild-started");
                 assertThat(event.details().get("errant_acknowledged")).startsWith("unknown");
