@@ -6,6 +6,7 @@ import java.util.function.Predicate;
 import org.haarbiter.agent.engine.EngineCapabilities;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.common.model.AckStatus;
+import org.haarbiter.common.model.DataValidity;
 import org.haarbiter.common.model.Eligibility;
 import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.Goal;
@@ -261,7 +262,7 @@ public final class AgentCore {
         Observation last = lastObservation;
         return last != null
                 && last.server().equals(observation.server())
-                && last.rebuilding() == observation.rebuilding()
+                && last.hasValidData() == observation.hasValidData()
                 && last.ackStatus()
                         .cancelledUpTo()
                         .equals(observation.ackStatus().cancelledUpTo());
@@ -646,8 +647,8 @@ public final class AgentCore {
         Eligibility eligibility = server.eligibility().withRejectsReads(reconciler.rejectsReads(server));
         Goal currentGoal = goal;
         EnforcementState state = reconciler.state();
-        // A running rebuild invalidates the server's data even before a probe reports it.
-        boolean rebuilding = server.rebuilding() || reconciler.isRebuilding(currentGoal);
+        DataValidity validity = reconciler.validity(server, currentGoal);
+        boolean valid = validity == DataValidity.VALID;
         String detail =
                 server.state() == ServerState.DEAD && server.detail().isEmpty() ? exitEvidence : server.detail();
         return new MemberReport(
@@ -670,11 +671,11 @@ public final class AgentCore {
                         server.ackStatus().cancelledUpTo(),
                         server.ackStatus().replicas()),
                 new MemberReport.DataStatus(
-                        completeness.isComplete() && !rebuilding,
-                        rebuilding,
+                        completeness.isComplete() && valid,
+                        validity,
                         savedTransactions(),
                         !completeness.startConfirmed()),
-                identity.electable() && !rebuilding ? server.priority() : 0,
+                identity.electable() && valid ? server.priority() : 0,
                 grantor.peerLeaseStatus(
                         currentGoal,
                         stamp,

@@ -153,7 +153,7 @@ final class FencingPolicy {
 
     /** True if the primary's commits must wait for acks, but its log no longer carries them to the replicas. */
     boolean bypassesAcks(Observation server, Goal goal) {
-        return server.rebuilding() && requiresAcks(goal);
+        return !server.hasValidData() && requiresAcks(goal);
     }
 
     private boolean requiresAcks(Goal goal) {
@@ -200,7 +200,7 @@ final class FencingPolicy {
             // may already have their writes.
             case DRAINED -> {
                 if (writable
-                        && server.rebuilding()
+                        && !server.hasValidData()
                         && capabilities.positionKind().gtidBased()) {
                     yield new Step.Fence(0, LOG_BROKEN);
                 }

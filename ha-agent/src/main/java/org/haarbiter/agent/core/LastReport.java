@@ -1,6 +1,7 @@
 package org.haarbiter.agent.core;
 
 import java.util.Objects;
+import org.haarbiter.common.model.DataValidity;
 import org.haarbiter.common.model.MemberReport;
 import org.jspecify.annotations.Nullable;
 
@@ -39,7 +40,8 @@ final class LastReport {
                 || !before.ackStatus()
                         .cancelledUpTo()
                         .equals(current.ackStatus().cancelledUpTo())
-                || before.rebuilding() != current.rebuilding()
+                || (before.data().validity() == DataValidity.VALID)
+                        != (current.data().validity() == DataValidity.VALID)
                 || (positionAwaited
                         && (!before.received().equals(current.received())
                                 || hasStreamAdvanced(before, current, probeStartNanos)))

@@ -38,7 +38,7 @@ final class ProbeFreshness {
                 && respondedNanos <= stepProbeNanos
                 && last != null
                 && last.instance().equals(observation.instance())
-                && last.rebuilding() == observation.rebuilding();
+                && last.hasValidData() == observation.hasValidData();
         return last != null && repeatsOlder
                 ? last.withState(observation.state(), observation.detail(), observation.sourceLastSeenMillis())
                 : observation;

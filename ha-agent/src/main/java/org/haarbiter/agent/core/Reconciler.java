@@ -6,6 +6,7 @@ import org.haarbiter.agent.engine.EngineCapabilities;
 import org.haarbiter.agent.engine.FollowRequest;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.PromoteRequest;
+import org.haarbiter.common.model.DataValidity;
 import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.PreparationTask;
@@ -128,10 +129,13 @@ final class Reconciler {
         return fencing;
     }
 
-    /** True if a rebuild is running or pending. The server's data is then untrusted, regardless of its position. */
-    boolean isRebuilding(@Nullable Goal goal) {
-        return runningStep instanceof Step.Rebuild
-                || (goal != null && goal.role() == TargetRole.REBUILT && !isRebuilt(goal));
+    /** The validity to report. A running or pending rebuild invalidates the data even before a probe shows that. */
+    DataValidity validity(Observation server, @Nullable Goal goal) {
+        if (runningStep instanceof Step.Rebuild) {
+            return DataValidity.REBUILDING;
+        }
+        boolean pending = goal != null && goal.role() == TargetRole.REBUILT && !isRebuilt(goal);
+        return pending && server.hasValidData() ? DataValidity.REBUILD_PENDING : server.validity();
     }
 
     /** True if no step is running and the last step did not fail. */
@@ -421,29 +425,18 @@ final class Reconciler {
     }
 
     /**
-     * False once a rebuild has started to replace the server's data. A server whose log was reset still has its data.
-     */
-    private static boolean hasOwnData(Observation server) {
-        return !server.rebuilding()
-                || server.problems().stream()
-                        .limit(1)
-                        .anyMatch(problem -> problem.code() == ProblemCode.REBUILD_REQUIRED
-                                || problem.code() == ProblemCode.TRUNCATION_UNVERIFIED);
-    }
-
-    /**
      * The next step of a rebuild; null for none. The server is sealed first, so that its position is final, and then
      * rebuilt until a rebuild completes, because rows may be missing regardless of its position. An agent that restarts
      * after the rebuild but before the member joins rebuilds again. An automatic attempt is not repeated.
      */
     private @Nullable Step rebuildStep(Observation server, Goal goal, long nowNanos) {
-        if (!server.rebuilding() && state.sealedEpoch() != goal.epoch()) {
+        if (server.hasValidData() && state.sealedEpoch() != goal.epoch()) {
             return new Step.Seal(goal.epoch());
         }
         Position received = capabilities.positionKind().parse(server.received());
         String primaryPosition = Objects.requireNonNullElse(goal.primaryPosition(), "");
         boolean complete = isRebuilt(goal)
-                && !server.rebuilding()
+                && server.hasValidData()
                 && capabilities.positionKind().parse(primaryPosition).covers(received)
                 && capabilities.positionKind().parse(server.applied()).covers(received)
                 && received.canResumeFrom(capabilities.positionKind().parse(goal.targetPosition()));
@@ -457,7 +450,7 @@ final class Reconciler {
                         goal.epoch(),
                         Objects.requireNonNull(goal.source()),
                         primaryPosition,
-                        hasOwnData(server),
+                        server.validity().hasOwnData(),
                         goal.rebuildMibPerSecond());
     }
 

@@ -68,7 +68,7 @@ public record ServerHealth(
                 goal == null ? 0 : goal.epoch(),
                 writable ? state.writableEpoch() : 0,
                 observed && server.writable() && server.source() == null,
-                (managedReplica || (observed && server.receiving())) && server.applying() && !server.rebuilding(),
+                (managedReplica || (observed && server.receiving())) && server.applying() && server.hasValidData(),
                 reconciler.rejectsReads(server),
                 server.lagMillis(),
                 probes.probeStartNanos(),

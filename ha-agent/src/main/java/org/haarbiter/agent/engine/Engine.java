@@ -200,7 +200,7 @@ public interface Engine extends AutoCloseable {
      *
      * <p>Before any data is destroyed, a marker is written to the agent's state directory; it is removed only on
      * success. While it exists, even after a failure or a restart of the agent or server,
-     * {@link Observation#rebuilding()} is true, and {@link #promote}, {@link #drain}, {@link #seal} and {@link #follow}
+     * {@link Observation#hasValidData()} is false, and {@link #promote}, {@link #drain}, {@link #seal} and {@link #follow}
      * are rejected, because the server may be empty yet appear healthy. The caller must not report its data as
      * complete, and must retry the rebuild; a transfer that completed in the meantime is detected.
      *

@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.haarbiter.common.model.AckStatus;
 import org.haarbiter.common.model.ClusterNode;
+import org.haarbiter.common.model.DataValidity;
 import org.haarbiter.common.model.Eligibility;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.Problem;
@@ -22,8 +23,7 @@ import org.jspecify.annotations.Nullable;
  * @param replication the server's source and positions
  * @param ackStatus the acks that the server's commits wait for
  * @param sendsAcks true if the server acknowledges what it receives, or would do so as a replica
- * @param rebuilding true if a {@link Engine#rebuild} has started and not yet succeeded: the positions are meaningless,
- *     and the server may be empty. The first of the {@code problems} then describes the rebuild
+ * @param validity whether the positions describe the data. From the start of a {@link Engine#rebuild} until it succeeds they do not
  * @param priority the priority in the server's own settings; 0 if they forbid its promotion
  * @param node the local node if the member is an Elasticsearch cluster; null if the member is a single server
  * @param eligibility the server's eligibility for promotion as far as the engine knows; the agent adds the connectivity
@@ -41,7 +41,7 @@ public record Observation(
         AckStatus ackStatus,
         boolean sendsAcks,
         List<Problem> problems,
-        boolean rebuilding,
+        DataValidity validity,
         int priority,
         @Nullable ClusterNode node,
         Eligibility eligibility,
@@ -77,7 +77,7 @@ public record Observation(
                 ackStatus,
                 sendsAcks,
                 problems,
-                false,
+                DataValidity.VALID,
                 DEFAULT_PRIORITY,
                 null,
                 Eligibility.UNKNOWN,
@@ -94,6 +94,11 @@ public record Observation(
     /** Returns a copy whose request was sent the given time before this probe started. */
     public Observation withAge(long nanos) {
         return with(server, replication, fullResponse, nanos);
+    }
+
+    /** True if the positions describe the data. */
+    public boolean hasValidData() {
+        return validity == DataValidity.VALID;
     }
 
     /** True if the server responded. Otherwise the fields repeat an older response and reflect no later change. */
@@ -141,7 +146,7 @@ public record Observation(
                 acks,
                 sendsAcks,
                 problems,
-                rebuilding,
+                validity,
                 priority,
                 node,
                 eligibility,
@@ -162,7 +167,7 @@ public record Observation(
                 ackStatus,
                 sendsAcks,
                 problems,
-                rebuilding,
+                validity,
                 priority,
                 node,
                 eligibility,
@@ -193,7 +198,7 @@ public record Observation(
                 ackStatus,
                 sendsAcks,
                 problems,
-                rebuilding,
+                validity,
                 newPriority,
                 node,
                 newEligibility,
@@ -203,11 +208,11 @@ public record Observation(
     }
 
     /**
-     * A copy that marks the server's data as incomplete.
+     * A copy that marks the server's data as invalid.
      *
-     * @param reason the state of the rebuild, which goes first among the problems
+     * @param reason describes it, and goes first among the problems
      */
-    public Observation asRebuilding(Problem reason) {
+    public Observation asInvalid(DataValidity newValidity, Problem reason) {
         List<Problem> all = new ArrayList<>(problems.size() + 1);
         all.add(reason);
         all.addAll(problems);
@@ -217,7 +222,7 @@ public record Observation(
                 ackStatus,
                 sendsAcks,
                 all,
-                true,
+                newValidity,
                 priority,
                 node,
                 eligibility,

@@ -6,6 +6,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.haarbiter.agent.engine.LogTruncator;
 import org.haarbiter.common.model.AckStatus;
+import org.haarbiter.common.model.DataValidity;
 import org.haarbiter.common.model.Eligibility;
 import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.Goal;
@@ -80,7 +81,7 @@ class StartHookHandlerTest {
                 new ReplicationStatus(null, false, false, "", "", -1, -1),
                 new MemberReport.Epochs(3, 3, 3, 3, 3),
                 new AckStatus(-1, 0, -1),
-                new MemberReport.DataStatus(true, false, "", false),
+                new MemberReport.DataStatus(true, DataValidity.VALID, "", false),
                 100,
                 PeerLeaseStatus.NONE,
                 WatchdogStatus.NONE,

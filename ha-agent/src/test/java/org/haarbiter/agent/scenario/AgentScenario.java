@@ -12,6 +12,7 @@ import org.haarbiter.agent.core.MemberIdentity;
 import org.haarbiter.agent.core.Step;
 import org.haarbiter.agent.daemon.HealthChecks;
 import org.haarbiter.agent.engine.EngineCapabilities;
+import org.haarbiter.common.model.DataValidity;
 import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.Heartbeat;
@@ -275,7 +276,7 @@ final class AgentScenario {
                 + (report.writableEpoch() == 0 ? "" : ", writable at epoch " + report.writableEpoch())
                 + (report.sealedEpoch() == 0 ? "" : ", sealed at epoch " + report.sealedEpoch())
                 + (report.fencedEpoch() == 0 ? "" : ", fenced at epoch " + report.fencedEpoch())
-                + (report.historyComplete() ? "" : ", history incomplete")
+                + (report.data().historyComplete() ? "" : ", history incomplete")
                 + ", term " + report.acceptedTerm() + " epoch " + report.acceptedEpoch()
                 + (heartbeat.probedAfterSequence() == 0
                         ? ""
@@ -287,7 +288,7 @@ final class AgentScenario {
                 + (report.peerLeaseStatus().lastRequestMillis() < 0
                         ? ""
                         : ", peer lease requested " + report.peerLeaseStatus().lastRequestMillis() + " ms ago")
-                + (report.rebuilding() ? ", rebuilding" : "")
+                + (report.data().validity() != DataValidity.VALID ? ", rebuilding" : "")
                 + (report.problems().isEmpty()
                         ? ""
                         : ", problems: "

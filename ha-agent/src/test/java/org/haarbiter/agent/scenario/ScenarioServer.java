@@ -6,6 +6,7 @@ import java.util.TreeMap;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.common.model.AckStatus;
 import org.haarbiter.common.model.ClusterNode;
+import org.haarbiter.common.model.DataValidity;
 import org.haarbiter.common.model.Eligibility;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.ReplicationStatus;
@@ -117,7 +118,7 @@ final class ScenarioServer {
                 new AckStatus(syncReplicas, requiredAcks, -1),
                 sendsAcks,
                 List.of(),
-                rebuilding,
+                rebuilding ? DataValidity.REBUILD_INTERRUPTED : DataValidity.VALID,
                 Observation.DEFAULT_PRIORITY,
                 node,
                 new Eligibility(List.of(), Collections.emptySortedMap(), "", lostMillis, false)

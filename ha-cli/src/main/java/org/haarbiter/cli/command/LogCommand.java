@@ -21,6 +21,7 @@ import org.haarbiter.common.api.AuditLogView;
 import org.haarbiter.common.api.EventView;
 import org.haarbiter.common.api.OutageView;
 import org.haarbiter.common.api.SwitchView;
+import org.haarbiter.common.model.DataLoss;
 import org.haarbiter.common.report.OutageFormat;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -303,9 +304,15 @@ final class LogCommand extends ArbiterCommand {
                 + (switchView.origin().trigger().isEmpty()
                         ? ""
                         : " (" + switchView.origin().trigger() + ")"));
-        if (switchView.safety().dataLossAccepted()) {
-            out().println("  Loss:     "
-                    + printer.problem("an operator accepted that acknowledged writes may be lost"));
+        DataLoss loss = switchView.safety().loss();
+        String accepted = switchView.safety().dataLossAccepted()
+                ? "an operator accepted that acknowledged writes may be lost"
+                : "";
+        if (loss != null) {
+            String text = loss.describe() + (accepted.isEmpty() ? "" : " (" + accepted + ")");
+            out().println("  Loss:     " + (loss.mayLoseWrites() ? printer.problem(text) : text));
+        } else if (!accepted.isEmpty()) {
+            out().println("  Loss:     " + printer.problem(accepted));
         }
         if (!switchView.safety().proof().isEmpty()) {
             out().println("  Proof:    " + switchView.safety().proof());

@@ -16,8 +16,10 @@ import org.haarbiter.common.api.OutageView;
 import org.haarbiter.common.api.PolicyPatch;
 import org.haarbiter.common.api.StatusView;
 import org.haarbiter.common.api.SwitchView;
+import org.haarbiter.common.model.DataLoss;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.Proof;
 import org.haarbiter.common.model.Severity;
 import org.junit.jupiter.api.Test;
 
@@ -36,7 +38,7 @@ class JsonRecordReaderTest {
                         new SwitchView.Origin("PRIMARY_DEAD", "rule PRIMARY_DEAD", "\"ended\" \u00e9", "north", true),
                         "db-1",
                         "db-2",
-                        new SwitchView.Safety(true, "", ""),
+                        new SwitchView.Safety(true, Proof.Basis.OPERATOR, DataLoss.UNKNOWN, "", ""),
                         new OutageView(1, 80L, null, 80L, true, null),
                         1_700_000_000_123L,
                         null,

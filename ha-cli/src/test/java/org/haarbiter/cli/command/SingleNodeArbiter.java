@@ -36,6 +36,7 @@ import org.haarbiter.common.api.StatusView;
 import org.haarbiter.common.api.TransitionView;
 import org.haarbiter.common.api.WhyView;
 import org.haarbiter.common.model.AckStatus;
+import org.haarbiter.common.model.DataValidity;
 import org.haarbiter.common.model.Eligibility;
 import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.Goal;
@@ -182,7 +183,7 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
                                     replicating ? 10 : -1),
                             new MemberReport.Epochs(term, 0, sealedEpoch, fencedEpoch, writableEpoch),
                             new AckStatus(writable ? replicas : 0, requiredAcks, 0),
-                            new MemberReport.DataStatus(true, false, "", false),
+                            new MemberReport.DataStatus(true, DataValidity.VALID, "", false),
                             100,
                             new PeerLeaseStatus(
                                     new HostPort("127.0.0.1", 7401),

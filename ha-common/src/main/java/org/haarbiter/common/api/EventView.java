@@ -14,7 +14,7 @@ import java.util.TreeMap;
  * @param kind e.g. {@code switch-started}
  * @param actor the rule or the operator
  * @param message what happened and why
- * @param details evidence, positions and times by key; keys of times end in {@code _micros}
+ * @param details evidence and positions by key
  */
 public record EventView(
         long index,

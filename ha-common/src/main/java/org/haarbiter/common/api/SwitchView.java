@@ -4,6 +4,8 @@ import java.util.Collections;
 import java.util.List;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import org.haarbiter.common.model.DataLoss;
+import org.haarbiter.common.model.Proof;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -70,10 +72,18 @@ public record SwitchView(
      * The data safety of the switch.
      *
      * @param dataLossAccepted true if an operator accepted the loss of acknowledged writes
+     * @param basis the kind of evidence on which the new primary was selected; null until one is
+     * @param loss which acknowledged writes may be lost, including those of the switches that this one superseded; null until a
+     *     primary is selected
      * @param proof why no acknowledged write is lost, or what may be lost; empty until a candidate is selected
      * @param targetPosition the position up to which data was preserved; empty until a candidate is selected
      */
-    public record Safety(boolean dataLossAccepted, String proof, String targetPosition) {}
+    public record Safety(
+            boolean dataLossAccepted,
+            Proof.@Nullable Basis basis,
+            @Nullable DataLoss loss,
+            String proof,
+            String targetPosition) {}
 
     /**
      * The time span of one switch phase.

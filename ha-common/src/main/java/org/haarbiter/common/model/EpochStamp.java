@@ -34,4 +34,12 @@ public record EpochStamp(long groupId, long epoch, long revision, long token, St
     public boolean isAfter(EpochStamp other) {
         return epoch > other.epoch || (epoch == other.epoch && revision > other.revision);
     }
+
+    /** The decision, for operators. */
+    public String describe() {
+        if (releasedEpoch > 0) {
+            return "'hactl release' at epoch " + releasedEpoch;
+        }
+        return "epoch " + epoch + (primary.isEmpty() ? ", during a switch" : ", primary " + primary);
+    }
 }

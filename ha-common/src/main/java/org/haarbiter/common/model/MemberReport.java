@@ -3,6 +3,7 @@ package org.haarbiter.common.model;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
+import java.util.stream.Collectors;
 import org.haarbiter.common.model.position.PositionKind;
 import org.jspecify.annotations.Nullable;
 
@@ -138,15 +139,14 @@ public record MemberReport(
      *
      * @param historyComplete true if {@code received} contains everything that this server ever acknowledged; false
      *     after a restart that may have lost some of it, until the server has caught up
-     * @param rebuilding true while the data is being replaced from a donor; it is then incomplete, and positions are
-     *     meaningless
+     * @param validity whether the positions describe the data
      * @param errantTransactions a description of the errant transactions that the agent has exported; empty for none
      * @param unconfirmedStart true if this server process has neither caught up with a primary nor been promoted, so it
      *     may have started from a restored backup. The agent cannot detect that, because its own state may be part of
      *     the backup
      */
     public record DataStatus(
-            boolean historyComplete, boolean rebuilding, String errantTransactions, boolean unconfirmedStart) {}
+            boolean historyComplete, DataValidity validity, String errantTransactions, boolean unconfirmedStart) {}
 
     /** See {@link Identity#group}. */
     public String group() {
@@ -203,14 +203,9 @@ public record MemberReport(
         return epochs.writableEpoch();
     }
 
-    /** See {@link DataStatus#historyComplete}. */
-    public boolean historyComplete() {
-        return data.historyComplete();
-    }
-
-    /** See {@link DataStatus#rebuilding}. */
-    public boolean rebuilding() {
-        return data.rebuilding();
+    /** The texts of all problems, for a message; empty if there are none. */
+    public String describeProblems() {
+        return problems.stream().map(Problem::text).collect(Collectors.joining(" "));
     }
 
     /** See {@link DataStatus#errantTransactions}. */
@@ -369,26 +364,6 @@ public record MemberReport(
     /** A copy with this eligibility. */
     public MemberReport withEligibility(Eligibility newEligibility) {
         return with(watchdog, problems, newEligibility);
-    }
-
-    /** A copy whose {@link #historyComplete} is false. */
-    public MemberReport withIncompleteHistory() {
-        return new MemberReport(
-                identity,
-                server,
-                replication,
-                epochs,
-                ackStatus,
-                new DataStatus(false, rebuilding(), errantTransactions(), data.unconfirmedStart()),
-                priority,
-                peerLeaseStatus,
-                watchdog,
-                node,
-                usage,
-                problems,
-                eligibility,
-                preparation,
-                virtualIps);
     }
 
     /** A copy with this watchdog status. */

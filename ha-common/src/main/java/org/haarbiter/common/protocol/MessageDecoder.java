@@ -11,6 +11,7 @@ import org.haarbiter.common.model.AckStatus;
 import org.haarbiter.common.model.ClusterNode;
 import org.haarbiter.common.model.ConfigSnapshot;
 import org.haarbiter.common.model.ConnectivityFailure;
+import org.haarbiter.common.model.DataValidity;
 import org.haarbiter.common.model.Eligibility;
 import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.Goal;
@@ -199,7 +200,9 @@ public final class MessageDecoder {
                         message.hasReplicas() ? replicas(message.getReplicas()) : ReplicaConnections.UNKNOWN),
                 new MemberReport.DataStatus(
                         message.getHistoryComplete(),
-                        message.getRebuilding(),
+                        message.getDataValidity().isEmpty()
+                                ? DataValidity.VALID
+                                : constant("report.data_validity", DataValidity.values(), message.getDataValidity()),
                         bounded("report.errant_transactions", message.getErrantTransactions(), WireLimits.MAX_TEXT),
                         message.getUnconfirmedStart()),
                 (int) nonNegative("report.priority", message.getPriority()),

@@ -4,6 +4,7 @@ import java.util.List;
 import java.util.function.Consumer;
 import org.haarbiter.common.model.ClusterNode;
 import org.haarbiter.common.model.ConfigSnapshot;
+import org.haarbiter.common.model.DataValidity;
 import org.haarbiter.common.model.Eligibility;
 import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.Goal;
@@ -230,11 +231,14 @@ public final class MessageEncoder {
                 .setWaitingMillis(report.waitingMillis())
                 .setWaitingCommits(report.ackStatus().waitingCommits())
                 .setCancelledUpTo(report.ackStatus().cancelledUpTo())
-                .setHistoryComplete(report.historyComplete())
+                .setHistoryComplete(report.data().historyComplete())
                 .setPriority(report.priority())
                 .setPeerLeaseStatus(encode(report.peerLeaseStatus()))
                 .setUnconfirmedStart(report.data().unconfirmedStart())
-                .setRebuilding(report.rebuilding())
+                .setDataValidity(
+                        report.data().validity() == DataValidity.VALID
+                                ? ""
+                                : report.data().validity().name())
                 .setErrantTransactions(truncate(report.errantTransactions()))
                 .setWatchdog(encode(report.watchdog()))
                 .addAllVirtualIps(report.virtualIps().addresses())

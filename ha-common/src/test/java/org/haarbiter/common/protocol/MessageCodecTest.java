@@ -8,6 +8,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.function.Consumer;
 import org.haarbiter.common.model.AckStatus;
+import org.haarbiter.common.model.DataValidity;
 import org.haarbiter.common.model.Eligibility;
 import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.common.model.HeartbeatResponse;
@@ -77,7 +78,7 @@ class MessageCodecTest {
                                 List.of(
                                         new ReplicaConnections.Connection("", "10.0.0.9"),
                                         new ReplicaConnections.Connection("2", "db2:3306")))),
-                new MemberReport.DataStatus(false, false, "", false),
+                new MemberReport.DataStatus(false, DataValidity.VALID, "", false),
                 0,
                 PeerLeaseStatus.NONE,
                 WatchdogStatus.NONE,

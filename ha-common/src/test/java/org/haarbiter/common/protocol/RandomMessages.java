@@ -8,6 +8,7 @@ import org.haarbiter.common.model.AckStatus;
 import org.haarbiter.common.model.ClusterNode;
 import org.haarbiter.common.model.ConfigSnapshot;
 import org.haarbiter.common.model.ConnectivityFailure;
+import org.haarbiter.common.model.DataValidity;
 import org.haarbiter.common.model.Eligibility;
 import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.Goal;
@@ -92,7 +93,10 @@ public final class RandomMessages {
                 new MemberReport.Epochs(count(), count(), count(), count(), count()),
                 new AckStatus(random.nextInt(66) - 1, random.nextInt(65), count() - 1),
                 new MemberReport.DataStatus(
-                        random.nextBoolean(), random.nextBoolean(), text(200), random.nextBoolean()),
+                        random.nextBoolean(),
+                        DataValidity.values()[random.nextInt(DataValidity.values().length)],
+                        text(200),
+                        random.nextBoolean()),
                 random.nextInt(200),
                 new PeerLeaseStatus(
                         orNull(hostPort()),

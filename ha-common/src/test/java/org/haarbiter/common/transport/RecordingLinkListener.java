@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.BooleanSupplier;
 import org.haarbiter.common.model.AckStatus;
+import org.haarbiter.common.model.DataValidity;
 import org.haarbiter.common.model.Eligibility;
 import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.Heartbeat;
@@ -104,7 +105,7 @@ public final class RecordingLinkListener implements LinkServerListener, LinkClie
                         new ReplicationStatus(null, false, false, "", "", -1, -1),
                         new MemberReport.Epochs(1, 1, 0, 0, 1),
                         new AckStatus(-1, 0, -1),
-                        new MemberReport.DataStatus(true, false, "", false),
+                        new MemberReport.DataStatus(true, DataValidity.VALID, "", false),
                         100,
                         PeerLeaseStatus.NONE,
                         WatchdogStatus.NONE,

@@ -13,12 +13,12 @@ import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.SwitchStep;
+import org.haarbiter.master.core.state.UnfinishedSwitch;
 import org.haarbiter.master.core.state.WriteOutage;
 import org.jspecify.annotations.Nullable;
 
 /** Computes write downtime per group from the audit log. Pure; one instance per report. */
 final class AvailabilityReport {
-    private static final String MICROS_SUFFIX = "_micros";
     private static final int MAX_OUTAGES = 1_000;
 
     /** A group's time with its primary at a site. */
@@ -89,7 +89,8 @@ final class AvailabilityReport {
                 event.kind(),
                 event.actor(),
                 event.message(),
-                details);
+                details,
+                event.facts());
     }
 
     /**
@@ -131,15 +132,13 @@ final class AvailabilityReport {
         TreeMap<Long, TreeMap<String, Double>> phasesByEpoch = new TreeMap<>();
         for (AuditEvent event : events) {
             // A later entry of the same switch repeats the durations, so key them by epoch.
-            event.details().forEach((name, value) -> {
-                if (name.endsWith(MICROS_SUFFIX) && event.timestampMillis() <= toMillis) {
-                    phasesByEpoch
-                            .computeIfAbsent(event.epoch(), k -> new TreeMap<>())
-                            .put(
-                                    name.substring(0, name.length() - MICROS_SUFFIX.length()),
-                                    Long.parseLong(value) / 1_000.0);
-                }
-            });
+            if (event.timestampMillis() <= toMillis) {
+                event.switchFacts()
+                        .phaseMicros()
+                        .forEach((name, micros) -> phasesByEpoch
+                                .computeIfAbsent(event.epoch(), k -> new TreeMap<>())
+                                .put(name, micros / 1_000.0));
+            }
             long atMillis = event.timestampMillis();
             switch (Objects.requireNonNull(SwitchStep.of(event))) {
                 case GROUP_ADOPTED -> {
@@ -156,12 +155,13 @@ final class AvailabilityReport {
                     if (ongoing == null || ongoing.switchover()) {
                         startEvent = event;
                     }
-                    ongoing = WriteOutage.of(event);
+                    ongoing = event.switchFacts().outage();
                     candidate = "";
                 }
                 case CANDIDATE_SELECTED -> candidate = event.details().getOrDefault("candidate", "");
                 case SWITCH_COMPLETED -> {
-                    WriteOutage finished = ongoing != null ? ongoing : WriteOutage.of(event);
+                    WriteOutage finished =
+                            ongoing != null ? ongoing : event.switchFacts().outage();
                     if (finished != null) {
                         // If the switch began before the period, the first known primary is the new one.
                         String newPrimary = startEvent == null ? primary : candidate;
@@ -190,8 +190,8 @@ final class AvailabilityReport {
                 .values()
                 .forEach(phaseMillis -> phaseMillis.forEach((name, millis) ->
                         phases.computeIfAbsent(name, k -> new ArrayList<>()).add(millis)));
-        WriteOutage unfinished =
-                ongoing != null ? ongoing : group.pendingHooks().outage();
+        UnfinishedSwitch current = group.unfinishedSwitch();
+        WriteOutage unfinished = ongoing != null || current == null ? ongoing : current.outage();
         if (unfinished != null) {
             addOutage(group, startEvent, group.epoch(), unfinished, primary, "", nowMillis, false);
         }

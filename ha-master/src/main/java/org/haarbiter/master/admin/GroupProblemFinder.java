@@ -20,14 +20,14 @@ import org.haarbiter.common.model.Severity;
 import org.haarbiter.master.core.observed.EligibilityCheck;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
-import org.haarbiter.master.core.rules.AdoptionRule;
+import org.haarbiter.master.core.rules.AdoptionCheck;
 import org.haarbiter.master.core.rules.Explanation;
 import org.haarbiter.master.core.rules.LogRecovery;
 import org.haarbiter.master.core.rules.ObservationRule;
 import org.haarbiter.master.core.rules.Readiness;
 import org.haarbiter.master.core.rules.Remedy;
 import org.haarbiter.master.core.rules.Rule;
-import org.haarbiter.master.core.rules.ShardRules;
+import org.haarbiter.master.core.rules.ShardElections;
 import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
@@ -138,7 +138,7 @@ final class GroupProblemFinder {
 
     private GroupState computeState(boolean degraded) {
         if (group == null) {
-            return AdoptionRule.isObserved(snapshot) ? GroupState.OBSERVED : GroupState.NOT_ADOPTED;
+            return AdoptionCheck.isObserved(snapshot) ? GroupState.OBSERVED : GroupState.NOT_ADOPTED;
         }
         if (LogRecovery.isOutdated(snapshot)) {
             boolean writable = reports.keySet().stream()
@@ -180,7 +180,7 @@ final class GroupProblemFinder {
                     "If it does not advance, fix the cause and repeat " + command + "."));
         }
         if (group == null) {
-            if (AdoptionRule.isObserved(snapshot)) {
+            if (AdoptionCheck.isObserved(snapshot)) {
                 problems.add(ObservationRule.remedy(snapshot)
                         .problem(
                                 ProblemCode.GROUP_OBSERVED,
@@ -230,7 +230,7 @@ final class GroupProblemFinder {
                 && !observed.isPrimaryWritable()
                 && !observed.isPrimarySeenByReplica()
                 && !observed.isInState(ServerState.RUNNING, group.primary())) {
-            problems.add(ShardRules.takeover(snapshot)
+            problems.add(ShardElections.takeover(snapshot)
                     .problem(
                             ProblemCode.FAILOVER_BLOCKED,
                             Severity.CRITICAL,

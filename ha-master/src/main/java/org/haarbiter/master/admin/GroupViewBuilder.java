@@ -338,7 +338,8 @@ final class GroupViewBuilder {
             return "the group is not adopted";
         }
         for (ReceivedReport report : reports.values()) {
-            if (report.isTransferring() && snapshot.isFresh(report.report().member())) {
+            if (report.data().isTransferring()
+                    && snapshot.isFresh(report.report().member())) {
                 return report.report().member() + " is being rebuilt; no other automatic action applies";
             }
         }

@@ -16,7 +16,7 @@ import org.haarbiter.common.model.position.Position;
 import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
-import org.haarbiter.master.core.rules.AdoptionRule;
+import org.haarbiter.master.core.rules.AdoptionCheck;
 import org.haarbiter.master.core.rules.LogRecovery;
 import org.haarbiter.master.core.rules.RebuildRules;
 import org.haarbiter.master.core.rules.Remedy;
@@ -77,7 +77,7 @@ final class MemberProblemFinder {
             found = new ArrayList<>(found);
             found.add(rebuildFailedProblem(member, rebuild));
         }
-        boolean onlyObserved = AdoptionRule.isObserved(snapshot);
+        boolean onlyObserved = AdoptionCheck.isObserved(snapshot);
         return Views.worstFirst(found.stream()
                 .map(problem -> onlyObserved ? forObservedGroup(problem, lastReport) : problem)
                 .map(problem -> problem.withSubject(member))
@@ -94,7 +94,7 @@ final class MemberProblemFinder {
         }
         boolean fixedByAdoption = lastReport != null
                 && !lastReport.report().positionKind().streamed()
-                && AdoptionRule.FIXED_BY_ADOPTION.contains(problem.code());
+                && AdoptionCheck.FIXED_BY_ADOPTION.contains(problem.code());
         return fixedByAdoption
                 ? Problem.info(
                         problem.code(),
@@ -220,7 +220,7 @@ final class MemberProblemFinder {
                 Problem.warning(
                         ProblemCode.SERVER_REJECTS_CLIENTS,
                         "The server rejects clients or writes" + detail,
-                        lastReport.isTransferring()
+                        lastReport.data().isTransferring()
                                 ? "This is expected while a rebuild restarts the server."
                                 : "Remove the cause. The member recovers automatically.");
             case HUNG ->
@@ -301,7 +301,7 @@ final class MemberProblemFinder {
                                 + (report.detail().isEmpty() ? "" : ": " + report.detail())),
                         "Run 'hactl why " + name + "' to see what the arbiter is waiting for."));
             } else if (steady
-                    && lastReport.lostAppliedTransactions()
+                    && lastReport.data().lostAppliedTransactions()
                     && !lastReport.received().isEmpty()) {
                 found.add(
                         Problem.critical(
@@ -319,7 +319,8 @@ final class MemberProblemFinder {
         } else {
             Problem outOfSync = outOfSyncProblem(group, lastReport);
             // The position of a partial copy says nothing about errant transactions.
-            if (outOfSync.code() != ProblemCode.MEMBER_REJOINING || !lastReport.isTransferring()) {
+            if (outOfSync.code() != ProblemCode.MEMBER_REJOINING
+                    || !lastReport.data().isTransferring()) {
                 found.add(outOfSync);
             }
         }
@@ -408,7 +409,7 @@ final class MemberProblemFinder {
                                     + " --reason ...', then 'hactl rebuild' and 'hactl unfence'.")
                     .withCommand("fence " + name + " " + report.member()));
         }
-        if (!report.historyComplete()) {
+        if (!lastReport.data().isComplete()) {
             found.add(Problem.warning(
                     ProblemCode.REPLICA_CATCHING_UP,
                     "Until it has caught up, the replica may lack writes that it acknowledged before its restart.",

@@ -9,7 +9,7 @@ import org.haarbiter.common.model.ServerState;
 import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
-import org.haarbiter.master.core.rules.AdoptionRule;
+import org.haarbiter.master.core.rules.AdoptionCheck;
 import org.haarbiter.master.core.rules.Explanation;
 import org.haarbiter.master.core.rules.Readiness;
 import org.haarbiter.master.core.rules.Rule;
@@ -190,7 +190,7 @@ final class ObservedGroup {
         if (group != null) {
             return group.primary();
         }
-        return AdoptionRule.isObserved(snapshot) ? snapshot.observedPrimary().member() : "";
+        return AdoptionCheck.isObserved(snapshot) ? snapshot.observedPrimary().member() : "";
     }
 
     String role(String member, @Nullable Member recorded) {

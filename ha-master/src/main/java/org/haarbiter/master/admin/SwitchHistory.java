@@ -13,6 +13,7 @@ import org.haarbiter.common.api.AuditLogView;
 import org.haarbiter.common.api.EventView;
 import org.haarbiter.common.api.OutageView;
 import org.haarbiter.common.api.SwitchView;
+import org.haarbiter.common.model.Proof;
 import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Group;
@@ -24,7 +25,6 @@ import org.jspecify.annotations.Nullable;
 
 /** Assembles audit events into switches, one per group and epoch. */
 final class SwitchHistory {
-    private static final String MICROS_SUFFIX = "_micros";
     private static final String EVIDENCE_PREFIX = "reported_";
 
     /**
@@ -199,12 +199,7 @@ final class SwitchHistory {
         TreeMap<String, Double> phases = new TreeMap<>();
         TreeMap<String, String> evidence = new TreeMap<>();
         for (AuditEvent event : events) {
-            event.details().forEach((name, value) -> {
-                if (name.endsWith(MICROS_SUFFIX)) {
-                    phases.put(
-                            name.substring(0, name.length() - MICROS_SUFFIX.length()), Long.parseLong(value) / 1_000.0);
-                }
-            });
+            event.switchFacts().phaseMicros().forEach((name, micros) -> phases.put(name, micros / 1_000.0));
         }
         if (started != null) {
             started.details().forEach((name, value) -> {
@@ -214,10 +209,11 @@ final class SwitchHistory {
             });
         }
         Member oldPrimary = group == null ? null : group.members().get(from);
-        WriteOutage outage = started == null ? null : WriteOutage.of(started);
+        WriteOutage outage = started == null ? null : started.switchFacts().outage();
         if (completed != null) {
-            outage = WriteOutage.of(completed);
+            outage = completed.switchFacts().outage();
         }
+        Proof proof = chosen == null ? null : chosen.switchFacts().proof();
         AuditEvent firstStep = started != null ? started : adopted;
         return new SwitchView(
                 key.group(),
@@ -234,7 +230,9 @@ final class SwitchHistory {
                 to,
                 new SwitchView.Safety(
                         detail(started, "accept_data_loss").equals("true"),
-                        detail(chosen, "proof"),
+                        proof == null ? null : proof.basis(),
+                        proof == null ? null : proof.loss(),
+                        proof == null ? "" : proof.explanation(),
                         detail(chosen, "target_position")),
                 outage == null
                         ? null

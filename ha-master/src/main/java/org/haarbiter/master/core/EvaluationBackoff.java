@@ -165,7 +165,7 @@ final class EvaluationBackoff {
                 && primary != null
                 && snapshot.isInState(ServerState.RUNNING, group.primary())
                 && primary.report().writableEpoch() == group.epoch()
-                && !primary.report().rebuilding()
+                && primary.data().isValid()
                 && !snapshot.primaryRestarted()
                 && group.primaryTerm().unmanagedAcks().isEmpty()
                 && primary.since().acksShortfallNanos() == Long.MAX_VALUE

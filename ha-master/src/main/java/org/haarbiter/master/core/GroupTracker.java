@@ -28,7 +28,7 @@ import org.haarbiter.master.core.observed.UnconnectedAgents;
 import org.haarbiter.master.core.rules.GoalPlanner;
 import org.haarbiter.master.core.rules.LogRecovery;
 import org.haarbiter.master.core.rules.ServingSelector;
-import org.haarbiter.master.core.rules.TransitionRules;
+import org.haarbiter.master.core.rules.TransitionEffects;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.LogEntry;
@@ -216,8 +216,8 @@ final class GroupTracker {
                 storeReport(next);
                 if (previous == null
                         || !sameSession
-                        || next.lostAppliedTransactions() != previous.lostAppliedTransactions()
-                        || (next.lostAppliedTransactions() && memberReport.writableEpoch() > 0)
+                        || next.data().completeness() != previous.data().completeness()
+                        || (next.data().lostAppliedTransactions() && memberReport.writableEpoch() > 0)
                         || isSignificantChange(previous, next.report(), arrivedNanos)) {
                     backoff.reset();
                 }
@@ -271,7 +271,7 @@ final class GroupTracker {
         if (group != null
                 && member.equals(group.primary())
                 && latest.report().writableEpoch() == group.epoch()
-                && !latest.lostAppliedTransactions()) {
+                && !latest.data().lostAppliedTransactions()) {
             history.add(
                     latest.probedNanos(),
                     latest.logged(),
@@ -630,7 +630,7 @@ final class GroupTracker {
         Goal goal = GoalPlanner.goalFor(state, group, lastReport, reports(), history(), term, timeouts);
         return group != null && isLogUnconfirmed()
                 ? LogRecovery.restrict(goal, group, lastReport, epochs)
-                : TransitionRules.adjust(goal, state, lastReport.report(), reports, preview);
+                : TransitionEffects.adjust(goal, state, lastReport.report(), reports, preview);
     }
 
     /** See {@link GoalPlanner#advisoryGoal}. */

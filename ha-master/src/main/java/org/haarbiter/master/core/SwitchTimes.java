@@ -9,7 +9,7 @@ import org.haarbiter.master.core.state.Phase;
  * earlier leader. Confined to the arbiter's thread.
  */
 final class SwitchTimes {
-    private final TreeMap<String, String> durations = new TreeMap<>();
+    private final TreeMap<String, Long> durations = new TreeMap<>();
     private long decidedNanos;
     private long startedNanos;
     private long selectedNanos;
@@ -38,18 +38,18 @@ final class SwitchTimes {
                 startedNanos = nowNanos;
                 switchover = false;
                 durations.clear();
-                recordDuration("start_committed_micros", decidedNanos, nowNanos);
+                recordDuration("start_committed", decidedNanos, nowNanos);
             }
             case DRAINING -> {
-                recordDuration("prepared_micros", startedNanos, decidedNanos);
-                recordDuration("start_committed_micros", decidedNanos, nowNanos);
+                recordDuration("prepared", startedNanos, decidedNanos);
+                recordDuration("start_committed", decidedNanos, nowNanos);
                 startedNanos = nowNanos;
                 switchover = true;
             }
             case PROMOTING -> {
                 selectedNanos = nowNanos;
-                recordDuration(switchover ? "drained_micros" : "sealed_micros", startedNanos, decidedNanos);
-                recordDuration("candidate_committed_micros", decidedNanos, nowNanos);
+                recordDuration(switchover ? "drained" : "sealed", startedNanos, decidedNanos);
+                recordDuration("candidate_committed", decidedNanos, nowNanos);
             }
             case STEADY, DRILLING, ELECTING -> {}
         }
@@ -57,7 +57,7 @@ final class SwitchTimes {
 
     private void recordDuration(String name, long fromNanos, long toNanos) {
         if (fromNanos != 0 && toNanos >= fromNanos) {
-            durations.put(name, Long.toString((toNanos - fromNanos) / 1_000));
+            durations.put(name, (toNanos - fromNanos) / 1_000);
         }
     }
 
@@ -67,15 +67,15 @@ final class SwitchTimes {
     }
 
     /** The durations of the steps so far. */
-    SortedMap<String, String> durations() {
+    SortedMap<String, Long> durations() {
         return new TreeMap<>(durations);
     }
 
     /** The step durations so far, plus the time from candidate selection until the given time. */
-    SortedMap<String, String> durationsUntil(long writableNanos) {
-        SortedMap<String, String> result = durations();
+    SortedMap<String, Long> durationsUntil(long writableNanos) {
+        SortedMap<String, Long> result = durations();
         if (selectedNanos != 0) {
-            result.put("promoted_micros", Long.toString((writableNanos - selectedNanos) / 1_000));
+            result.put("promoted", (writableNanos - selectedNanos) / 1_000);
         }
         return result;
     }

@@ -9,11 +9,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.SortedSet;
+import org.haarbiter.common.model.DataLoss;
 import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.Proof;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.observed.ReceivedReport;
-import org.haarbiter.master.core.rules.AdoptionRule;
+import org.haarbiter.master.core.rules.AdoptionCheck;
 import org.haarbiter.master.core.rules.Readiness;
 import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.CheckedEndpoint;
@@ -28,7 +30,6 @@ import org.haarbiter.master.loop.MasterLoop;
 
 /** The Prometheus metrics of a master. Called on the loop's thread, except for {@link #recordDnsStatus}. */
 final class MasterMetrics {
-    private static final String MICROS_SUFFIX = "_micros";
     private static final double[] OUTAGE_BUCKETS = {0.05, 0.1, 0.25, 0.5, 1, 2, 3, 5, 10, 30, 60, 300, 1_800};
 
     private final Gauge leader;
@@ -38,6 +39,7 @@ final class MasterMetrics {
     private final Gauge dnsPending;
     private final Gauge dnsServerBehind;
     private final Counter auditEvents;
+    private final Counter promotions;
     private final Counter rejectedHeartbeats;
     private final Histogram outages;
     private final Histogram detections;
@@ -121,6 +123,17 @@ final class MasterMetrics {
                         "groups whose records on this authoritative server are out of date or cannot be queried; leader only")
                 .labelNames("server")
                 .register(registry);
+        promotions = Counter.build(
+                        "ha_promotions_total",
+                        "completed switches by the basis of their proof; loss is none, bounded or unknown; counted by the leader")
+                .labelNames("basis", "loss")
+                .register(registry);
+        // A series that first appears with the value 1 shows no increase, so an alert would miss the first loss.
+        for (Proof.Basis basis : Proof.Basis.values()) {
+            for (DataLoss.Kind loss : DataLoss.Kind.values()) {
+                promotions.labels(basis.label(), loss.label());
+            }
+        }
         auditEvents = Counter.build(
                         "ha_audit_events_total",
                         "audit events that this master has committed as leader since it started")
@@ -227,18 +240,22 @@ final class MasterMetrics {
         for (AuditEvent event : events) {
             auditEvents.labels(event.group(), event.kind()).inc();
             SwitchStep step = SwitchStep.of(event);
-            WriteOutage outage = step == SwitchStep.SWITCH_COMPLETED ? WriteOutage.of(event) : null;
+            WriteOutage outage =
+                    step == SwitchStep.SWITCH_COMPLETED ? event.switchFacts().outage() : null;
             if (outage != null) {
                 observe(outage, event.timestampMillis());
             }
             if (step == SwitchStep.SWITCH_COMPLETED || step == SwitchStep.DNS_PUBLISHED) {
-                for (Map.Entry<String, String> detail : event.details().entrySet()) {
-                    if (detail.getKey().endsWith(MICROS_SUFFIX)) {
-                        String phase =
-                                detail.getKey().substring(0, detail.getKey().length() - MICROS_SUFFIX.length());
-                        phases.labels(phase).observe(Long.parseLong(detail.getValue()) / 1e6);
-                    }
-                }
+                event.switchFacts()
+                        .phaseMicros()
+                        .forEach((phase, micros) -> phases.labels(phase).observe(micros / 1e6));
+            }
+            Proof proof =
+                    step == SwitchStep.SWITCH_COMPLETED ? event.switchFacts().proof() : null;
+            if (proof != null) {
+                promotions
+                        .labels(proof.basis().label(), proof.loss().kind().label())
+                        .inc();
             }
         }
     }
@@ -348,7 +365,7 @@ final class MasterMetrics {
         SortedSet<String> names = arbiter.groups();
         for (String name : names) {
             if (arbiter.state().group(name) == null
-                    && AdoptionRule.isObserved(arbiter.snapshot(name, nowNanos, timestampMillis))) {
+                    && AdoptionCheck.isObserved(arbiter.snapshot(name, nowNanos, timestampMillis))) {
                 observed++;
                 // A released group must not keep its last values, which alerts use.
                 writable.remove(name);

@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import org.haarbiter.common.model.Proof;
 import org.haarbiter.master.core.state.FleetEntries;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
@@ -74,6 +75,9 @@ record HookCall(Group group, Switch switchInfo) {
         environment.put("HA_REASON", switchInfo.reason());
         environment.put("HA_OUTCOME", end == null ? "" : completed ? "completed" : "aborted");
         environment.put("HA_OUTCOME_REASON", end == null ? "" : end.reason());
+        Proof proof = end == null ? null : end.proof();
+        environment.put("HA_PROOF", proof == null ? "" : proof.basis().label());
+        environment.put("HA_DATA_LOSS", proof == null ? "" : proof.loss().kind().label());
         putMember(environment, "HA_OLD_PRIMARY", switchInfo.from());
         putMember(environment, "HA_NEW_PRIMARY", end == null || completed ? switchInfo.to() : switchInfo.from());
         putOrchestratorVariables(environment, completed);

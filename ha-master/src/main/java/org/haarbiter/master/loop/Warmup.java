@@ -11,6 +11,7 @@ import java.util.function.Consumer;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.model.AckStatus;
 import org.haarbiter.common.model.ConfigSnapshot;
+import org.haarbiter.common.model.DataValidity;
 import org.haarbiter.common.model.Eligibility;
 import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.Heartbeat;
@@ -241,7 +242,7 @@ public final class Warmup {
                                     "",
                                     "",
                                     ReplicaConnections.of(2, List.of(connection(2), connection(3)))),
-                            new MemberReport.DataStatus(true, false, "", false),
+                            new MemberReport.DataStatus(true, DataValidity.VALID, "", false),
                             100,
                             new PeerLeaseStatus(
                                     address(memberNumber),

@@ -21,6 +21,7 @@ import org.haarbiter.master.core.state.MemberEntries;
 import org.haarbiter.master.core.state.MembershipStatus;
 import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.SwitchEntries;
+import org.haarbiter.master.core.state.SwitchFacts;
 import org.haarbiter.master.core.state.Trigger;
 import org.haarbiter.master.core.state.WriteOutage;
 import org.junit.jupiter.api.Test;
@@ -70,20 +71,24 @@ class AvailabilityReportTest {
     }
 
     private void addSwitchStart(long atMillis, long epoch, String primary, WriteOutage outage) {
-        addEvent(atMillis, epoch, "switch-started", outage.details(), "from", primary);
+        addEvent(atMillis, epoch, "switch-started", new SwitchFacts(outage, null, new TreeMap<>()), "from", primary);
     }
 
     private void addEvent(long atMillis, long epoch, String kind, String... details) {
-        addEvent(atMillis, epoch, kind, Map.of(), details);
+        addEvent(atMillis, epoch, kind, SwitchFacts.NONE, details);
     }
 
-    private void addEvent(long atMillis, long epoch, String kind, Map<String, String> outage, String... details) {
-        TreeMap<String, String> map = new TreeMap<>(outage);
+    private void addEvent(long atMillis, long epoch, String kind, SwitchFacts facts, String... details) {
+        TreeMap<String, String> map = new TreeMap<>();
         for (int i = 0; i < details.length; i += 2) {
             map.put(details[i], details[i + 1]);
         }
-        events.add(Objects.requireNonNull(AvailabilityReport.stripEvidence(
-                new AuditEvent(++index, atMillis, "orders", epoch, kind, "rule PRIMARY_DEAD", "it ended", map))));
+        events.add(Objects.requireNonNull(AvailabilityReport.stripEvidence(new AuditEvent(
+                ++index, atMillis, "orders", epoch, kind, "rule PRIMARY_DEAD", "it ended", map, facts))));
+    }
+
+    private static SwitchFacts promotedIn(long micros) {
+        return new SwitchFacts(null, null, new TreeMap<>(Map.of("promoted", micros)));
     }
 
     private ReportView report(String site) {
@@ -100,7 +105,7 @@ class AvailabilityReportTest {
     void outageIncludesDetection() {
         addSwitchStart(20_000, 2, "db-1", failure(100, false, 20_000));
         addEvent(20_300, 2, "candidate-selected", "candidate", "db-2");
-        addEvent(20_900, 2, "switch-completed", "promoted_micros", "600000");
+        addEvent(20_900, 2, "switch-completed", promotedIn(600_000));
 
         ReportView report = report("");
         assertThat(report.outages()).singleElement().satisfies(outage -> {
@@ -124,9 +129,9 @@ class AvailabilityReportTest {
     @Test
     void medianOfTwoSwitchesIsMean() {
         addSwitchStart(20_000, 2, "db-1", failure(100, false, 20_000));
-        addEvent(20_900, 2, "switch-completed", "promoted_micros", "600000");
+        addEvent(20_900, 2, "switch-completed", promotedIn(600_000));
         addSwitchStart(40_000, 3, "db-2", failure(100, false, 40_000));
-        addEvent(40_300, 3, "switch-completed", "promoted_micros", "200000");
+        addEvent(40_300, 3, "switch-completed", promotedIn(200_000));
         assertThat(report("").phases()).contains(new ReportView.Phase("promoted", 2, 400, 600));
     }
 
@@ -153,7 +158,7 @@ class AvailabilityReportTest {
 
     @Test
     void switchStartedBeforePeriodCountsUntilCompletion() {
-        addEvent(30_000, 2, "switch-completed", failure(100, false, -5_000).details());
+        addEvent(30_000, 2, "switch-completed", new SwitchFacts(failure(100, false, -5_000), null, new TreeMap<>()));
 
         ReportView report = report("");
         assertThat(report.groups().get(0).downMillis()).isEqualTo(30_000);
@@ -193,7 +198,7 @@ class AvailabilityReportTest {
     void outageIsSplitBetweenPastPeriodsAndComparedWithTheirBudgets() {
         addSwitchStart(20_000, 2, "db-1", failure(100, false, 20_000));
         addEvent(20_300, 2, "candidate-selected", "candidate", "db-2");
-        addEvent(20_900, 2, "switch-completed", "promoted_micros", "600000");
+        addEvent(20_900, 2, "switch-completed", promotedIn(600_000));
 
         ReportView earlier = pastReport(0, 10_000);
         assertThat(earlier.outages()).isEmpty();
@@ -224,7 +229,7 @@ class AvailabilityReportTest {
     @Test
     void adoptionIsExcludedFromPhaseStats() {
         addEvent(1_000, 1, "group-adopted", "primary", "db-1");
-        addEvent(1_100, 1, "switch-completed", "promoted_micros", "100000");
+        addEvent(1_100, 1, "switch-completed", promotedIn(100_000));
         assertThat(report("").phases()).isEmpty();
     }
 

@@ -38,7 +38,7 @@ class SwitchHistoryTest {
                 kind,
                 "arbiter",
                 position,
-                new TreeMap<>(Map.of("target_position", position, "reported_a", position, "sealed_micros", "1234567")));
+                new TreeMap<>(Map.of("target_position", position, "reported_a", position, "candidate", "db-2")));
     }
 
     private static int length(EventView event) {
@@ -58,11 +58,11 @@ class SwitchHistoryTest {
     }
 
     @Test
-    void truncatesLongTextButKeepsNumericDetails() {
+    void truncatesLongTextButKeepsShortDetails() {
         AuditEvent event = event(1, "switch-started");
         assertThat(event.message()).hasSizeBetween(1_000, 10_000).endsWith("x...");
         assertThat(event.details().get("target_position")).hasSizeLessThan(10_000);
-        assertThat(event.details()).containsEntry("sealed_micros", "1234567");
+        assertThat(event.details()).containsEntry("candidate", "db-2");
     }
 
     @Test

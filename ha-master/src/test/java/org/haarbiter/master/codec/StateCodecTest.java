@@ -16,9 +16,11 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.Stream;
 import org.haarbiter.common.model.CheckKind;
+import org.haarbiter.common.model.DataLoss;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MasterAddresses;
 import org.haarbiter.common.model.PreparationTask.Action;
+import org.haarbiter.common.model.Proof;
 import org.haarbiter.common.model.ServerChange.Purpose;
 import org.haarbiter.common.model.TargetRole;
 import org.haarbiter.common.model.position.PositionKind;
@@ -95,7 +97,7 @@ class StateCodecTest {
     /** One entry of each kind, ordered so that each changes the state. */
     private static List<LogEntry> entriesWithoutRelease() {
         TreeMap<String, Member> members = new TreeMap<>(Map.of("a", member("a", 1), "b", member("b", 2)));
-        TreeMap<String, String> details = new TreeMap<>(Map.of("reported_a", "dead", "x_micros", "12"));
+        TreeMap<String, String> details = new TreeMap<>(Map.of("reported_a", "dead"));
         TreeSet<HostPort> addresses =
                 new TreeSet<>(Set.of(new HostPort("10.0.0.1", 3306), new HostPort("10.0.0.2", 3306)));
         return List.of(
@@ -119,8 +121,8 @@ class StateCodecTest {
                         "rule ADOPT",
                         "they follow",
                         1),
-                new SwitchEntries.SwitchCompleted("g", 1, details, 2),
-                new DnsEntries.DnsPublished("g", 1, details, 3),
+                new SwitchEntries.SwitchCompleted("g", 1, new TreeMap<>(Map.of("promoted", 12L)), 2),
+                new DnsEntries.DnsPublished("g", 1, new TreeMap<>(Map.of("promoted", 12L)), 3),
                 new MemberEntries.MemberJoined("g", 1, member("c", 3), "covered", "saved", 4),
                 new PolicyEntries.CommitsCancelled(
                         "g", 1, "3e11fa47-71ca-11e1-9e33-c80aa9429562:1-7", "a session was killed", 5),
@@ -311,7 +313,16 @@ class StateCodecTest {
                         12),
                 new FleetEntries.FailoversAcknowledged("g", "me", "seen", 12),
                 new SwitchEntries.CatchUpStarted(
-                        "g", 3, new Phase.CatchUp("c", "", new TreeSet<>(List.of("b")), "proof"), "b", "behind", 12),
+                        "g",
+                        3,
+                        new Phase.CatchUp(
+                                "c",
+                                "",
+                                new TreeSet<>(List.of("b")),
+                                new Proof(Proof.Basis.SEALED_QUORUM, DataLoss.NONE, "proof")),
+                        "b",
+                        "behind",
+                        12),
                 new SwitchEntries.ElectionStarted(
                         "g", 3, new Phase.Electing("b", TargetRole.ELECT_FORCED, "07c3", 11), "exited", 12),
                 new SwitchEntries.CandidateSelected(
@@ -323,7 +334,8 @@ class StateCodecTest {
                         0,
                         "",
                         new java.util.TreeSet<>(java.util.Set.of("c")),
-                        "proof",
+                        new Proof(Proof.Basis.SEALED_QUORUM, DataLoss.NONE, "proof"),
+                        new TreeMap<>(Map.of("sealed", 12L)),
                         details,
                         13),
                 new MemberEntries.GroupDeleted("g", 3, "me", "its hosts are gone", 14),
@@ -357,7 +369,7 @@ class StateCodecTest {
                         "me",
                         "restored",
                         16),
-                new SwitchEntries.SwitchCompleted("g", 9, details, 16),
+                new SwitchEntries.SwitchCompleted("g", 9, new TreeMap<>(Map.of("promoted", 12L)), 16),
                 new DnsEntries.EpochRaised("g", 9, 12, "me", "restored", 16),
                 new DnsEntries.SerialRaised(1_000, "me", "restored", 16),
                 new FleetEntries.FailoverSkipped(

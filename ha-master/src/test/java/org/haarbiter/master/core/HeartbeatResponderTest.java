@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.List;
 import java.util.Objects;
 import org.haarbiter.common.model.AckStatus;
+import org.haarbiter.common.model.DataValidity;
 import org.haarbiter.common.model.Eligibility;
 import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.common.model.HostPort;
@@ -59,7 +60,7 @@ class HeartbeatResponderTest {
                 new ReplicationStatus(null, false, false, "", "", -1, -1),
                 new MemberReport.Epochs(0, 0, 0, 0, 0),
                 new AckStatus(-1, 0, -1),
-                new MemberReport.DataStatus(true, false, "", false),
+                new MemberReport.DataStatus(true, DataValidity.VALID, "", false),
                 100,
                 PeerLeaseStatus.NONE,
                 WatchdogStatus.NONE,

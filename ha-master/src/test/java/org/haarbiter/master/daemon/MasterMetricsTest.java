@@ -4,13 +4,16 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.prometheus.client.CollectorRegistry;
 import java.util.List;
-import java.util.SortedMap;
 import java.util.TreeMap;
+import org.haarbiter.common.model.DataLoss;
+import org.haarbiter.common.model.Proof;
 import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Detection;
+import org.haarbiter.master.core.state.SwitchFacts;
 import org.haarbiter.master.core.state.SwitchStep;
 import org.haarbiter.master.core.state.WriteOutage;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
 class MasterMetricsTest {
@@ -18,15 +21,18 @@ class MasterMetricsTest {
     private final MasterMetrics metrics = new MasterMetrics(registry);
 
     /** Applies the events of a switch that begins at 10 s and completes 250 ms later. */
-    private void applySwitch(SortedMap<String, String> details, boolean isLeader) {
+    private void applySwitch(@Nullable WriteOutage outage, boolean isLeader) {
+        Proof proof = outage == null ? null : new Proof(Proof.Basis.MOST_ADVANCED, DataLoss.bounded(10_000), "");
+        SwitchFacts facts = new SwitchFacts(outage, proof, new TreeMap<>());
         List<AuditEvent> events = List.of(
-                new AuditEvent(1, 10_000, "g", 2, SwitchStep.SWITCH_STARTED.kind(), "rule", "", details),
-                new AuditEvent(2, 10_250, "g", 2, SwitchStep.SWITCH_COMPLETED.kind(), "arbiter", "", details));
+                new AuditEvent(1, 10_000, "g", 2, SwitchStep.SWITCH_STARTED.kind(), "rule", "", new TreeMap<>(), facts),
+                new AuditEvent(
+                        2, 10_250, "g", 2, SwitchStep.SWITCH_COMPLETED.kind(), "arbiter", "", new TreeMap<>(), facts));
         metrics.onApplied(ClusterState.empty(), ClusterState.empty(), events, isLeader);
     }
 
-    private static SortedMap<String, String> failover(boolean lowerBound) {
-        return new WriteOutage(false, false, new Detection(1_500, lowerBound), 10_000).details();
+    private static WriteOutage failover(boolean lowerBound) {
+        return new WriteOutage(false, false, new Detection(1_500, lowerBound), 10_000);
     }
 
     private Double outage(String suffix, String type, String lowerBound) {
@@ -40,7 +46,7 @@ class MasterMetricsTest {
     void leaderCountsEachOutageOnceByTypeAndAccuracy() {
         applySwitch(failover(false), true);
         applySwitch(failover(true), true);
-        applySwitch(new WriteOutage(true, false, Detection.NONE, 10_000).details(), true);
+        applySwitch(new WriteOutage(true, false, Detection.NONE, 10_000), true);
 
         assertThat(outage("count", "failover", "false")).isEqualTo(1);
         assertThat(outage("sum", "failover", "false")).isEqualTo(1.75);
@@ -53,9 +59,20 @@ class MasterMetricsTest {
     }
 
     @Test
+    void countsPromotionsByProofAndLoss() {
+        applySwitch(failover(false), true);
+
+        String[] labels = {"basis", "loss"};
+        assertThat(registry.getSampleValue("ha_promotions_total", labels, new String[] {"most-advanced", "bounded"}))
+                .isEqualTo(1);
+        assertThat(registry.getSampleValue("ha_promotions_total", labels, new String[] {"operator", "unknown"}))
+                .isZero();
+    }
+
+    @Test
     void ignoresFollowersLogReplayAndAdoptions() {
         applySwitch(failover(false), false);
-        applySwitch(new TreeMap<>(), true);
+        applySwitch(null, true);
 
         assertThat(outage("count", "failover", "false")).isZero();
         assertThat(outage("count", "switchover", "false")).isZero();

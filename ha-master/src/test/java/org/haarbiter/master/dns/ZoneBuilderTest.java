@@ -10,9 +10,11 @@ import java.util.Objects;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import org.haarbiter.common.model.CheckKind;
+import org.haarbiter.common.model.DataLoss;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.Proof;
 import org.haarbiter.common.model.ServerChange.Purpose;
 import org.haarbiter.common.model.position.PositionKind;
 import org.haarbiter.dns.DesiredRecords;
@@ -131,7 +133,18 @@ class ZoneBuilderTest {
         assertThat(resolve(sealing, "orders-rw")).containsExactly("10.0.0.1");
         assertThat(resolve(sealing, "_ha-epoch.orders")).containsExactly("1");
         ZoneContents chosen = commit(new SwitchEntries.CandidateSelected(
-                "orders", 2, "b", "boot/2", "", 0, "", new TreeSet<>(List.of("b", "c")), "proof", new TreeMap<>(), 4));
+                "orders",
+                2,
+                "b",
+                "boot/2",
+                "",
+                0,
+                "",
+                new TreeSet<>(List.of("b", "c")),
+                new Proof(Proof.Basis.SEALED_QUORUM, DataLoss.NONE, "proof"),
+                new TreeMap<>(),
+                new TreeMap<>(),
+                4));
         assertThat(resolve(chosen, "orders-rw")).containsExactly("10.0.0.2");
         assertThat(resolve(chosen, "_ha-epoch.orders")).containsExactly("2");
         assertThat(chosen.serial()).isEqualTo(index);

@@ -10,7 +10,9 @@ import java.util.Objects;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.LongFunction;
+import org.haarbiter.common.model.DataLoss;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.Proof;
 import org.haarbiter.common.model.position.PositionKind;
 import org.haarbiter.common.polling.Eventually;
 import org.haarbiter.master.core.state.ClusterState;
@@ -108,7 +110,18 @@ class HookRunnerTest {
         synchronized void completeSwitch(String name) {
             long epoch = group(name).epoch();
             apply(new SwitchEntries.CandidateSelected(
-                    name, epoch, "b", "2", "", 0, "", new TreeSet<>(), "proof", new TreeMap<>(), 1));
+                    name,
+                    epoch,
+                    "b",
+                    "2",
+                    "",
+                    0,
+                    "",
+                    new TreeSet<>(),
+                    new Proof(Proof.Basis.SEALED_QUORUM, DataLoss.NONE, "proof"),
+                    new TreeMap<>(),
+                    new TreeMap<>(),
+                    1));
             apply(new SwitchEntries.SwitchCompleted(name, epoch, new TreeMap<>(), 1));
             apply(new DnsEntries.DnsPublished(name, epoch, new TreeMap<>(), 1));
         }

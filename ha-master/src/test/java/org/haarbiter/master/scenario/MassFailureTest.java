@@ -130,7 +130,7 @@ class MassFailureTest extends TenGroupFixture {
 
         List<WriteOutage> outages = state.recentEvents().stream()
                 .filter(event -> SwitchStep.of(event) == SwitchStep.SWITCH_COMPLETED)
-                .map(WriteOutage::of)
+                .map(event -> event.switchFacts().outage())
                 .filter(Objects::nonNull)
                 .toList();
         assertThat(outages).hasSize(NORTH_GROUPS).allSatisfy(outage -> {

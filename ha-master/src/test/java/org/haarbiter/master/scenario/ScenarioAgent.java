@@ -1,12 +1,14 @@
 package org.haarbiter.master.scenario;
 
 import java.util.List;
+import java.util.Locale;
 import java.util.TreeMap;
 import java.util.stream.Stream;
 import org.haarbiter.common.model.AckStatus;
 import org.haarbiter.common.model.ClusterNode;
 import org.haarbiter.common.model.ConfigSnapshot;
 import org.haarbiter.common.model.ConnectivityFailure;
+import org.haarbiter.common.model.DataValidity;
 import org.haarbiter.common.model.Eligibility;
 import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.Goal;
@@ -43,7 +45,7 @@ final class ScenarioAgent {
                     + " probed, receiving, applying, source-last-seen, primary-unreachable-epoch, requested-lease, lag, received, applied, sealed-epoch, fenced-epoch,"
                     + " accepted-epoch, writable-epoch, sync-replicas, connections, required-acks, commit-wait, waiting, cancelled, problem-code,"
                     + " history-complete, peer-listener, persisted-epoch, has-stamp, foreign-epoch, peer-lease-granted,"
-                    + " rebuilding, errant, blocker, blocker-code, virtual-ip, unsupported, disk-full, warning, info, unreachable, denied, purged,"
+                    + " data, errant, blocker, blocker-code, virtual-ip, unsupported, disk-full, warning, info, unreachable, denied, purged,"
                     + " elected-term, nodes, config-epoch, migrating, primaries, peer-lease-requested, electable, changes, task-error, source-resolves-to, priority";
 
     private final String group;
@@ -101,7 +103,7 @@ final class ScenarioAgent {
     private String taskError = "";
     private List<HostPort> sourceAddresses = List.of();
     private long leaseRequestMillis = -1;
-    private boolean rebuilding;
+    private DataValidity validity = DataValidity.VALID;
     private String errantTransactions = "";
     private String purged = "";
     private long electedTerm;
@@ -300,7 +302,8 @@ final class ScenarioAgent {
             case "has-stamp" -> stamp = line.yesOrNo(value, setting) ? stamp : EpochStamp.NONE;
             case "foreign-epoch" -> stamp = new EpochStamp(-1, line.number(value, "an epoch"), 1, 1, member());
             case "peer-lease-granted" -> leaseGranted = line.yesOrNo(value, setting);
-            case "rebuilding" -> rebuilding = line.yesOrNo(value, setting);
+            case "data" ->
+                validity = DataValidity.valueOf(value.toUpperCase(Locale.ROOT).replace('-', '_'));
             case "errant" -> errantTransactions = value.replace('_', ' ');
             case "blocker" -> blockers = problems(Severity.WARNING, value);
             case "blocker-code" -> blockers = List.of(Problem.critical(ProblemCode.valueOf(value), "A blocker.", ""));
@@ -507,7 +510,7 @@ final class ScenarioAgent {
                                                 ? ReplicaConnections.UNKNOWN
                                                 : ReplicaConnections.of(syncReplicas, connections)),
                                 new MemberReport.DataStatus(
-                                        historyComplete, rebuilding, errantTransactions, unconfirmedStart),
+                                        historyComplete, validity, errantTransactions, unconfirmedStart),
                                 priority,
                                 peerLeaseStatus(),
                                 WatchdogStatus.NONE,

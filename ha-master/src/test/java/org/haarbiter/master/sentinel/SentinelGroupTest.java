@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import org.haarbiter.common.model.AckStatus;
+import org.haarbiter.common.model.DataValidity;
 import org.haarbiter.common.model.Eligibility;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MemberReport;
@@ -40,7 +41,7 @@ class SentinelGroupTest {
                         -1),
                 new MemberReport.Epochs(0, 0, 0, 0, 0),
                 new AckStatus(-1, 0, -1),
-                new MemberReport.DataStatus(true, false, "", false),
+                new MemberReport.DataStatus(true, DataValidity.VALID, "", false),
                 100,
                 PeerLeaseStatus.NONE,
                 WatchdogStatus.NONE,

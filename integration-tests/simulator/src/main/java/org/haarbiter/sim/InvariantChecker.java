@@ -11,6 +11,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.Proof;
 import org.haarbiter.common.model.position.PositionKind;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.state.ClusterState;
@@ -299,7 +300,7 @@ final class InvariantChecker {
             }
         }
         if (entry instanceof SwitchEntries.CandidateSelected chosen && oldGroup != null) {
-            history.comparedAll |= chosen.evidence().containsKey(SwitchEntries.CandidateSelected.COMPARED_MEMBERS);
+            history.comparedAll |= chosen.proof().basis() == Proof.Basis.ALL_MEMBERS;
             history.choiceNanos = Math.max(0, world.eventQueue.now() - history.switchStartNanos);
             history.replicas = oldGroup.replicas().stream().map(Member::name).toList();
         }
@@ -880,7 +881,7 @@ final class InvariantChecker {
                 && !(committed.phase() instanceof Phase.Sealing sealing && sealing.target() != null)
                 && committed.replicas().stream()
                         .map(replica -> group.agent(replica.name()).report())
-                        .allMatch(report -> report != null && report.historyComplete());
+                        .allMatch(report -> report != null && report.data().historyComplete());
     }
 
     /** Checks that a replica that starts replicating has not diverged from its source. */

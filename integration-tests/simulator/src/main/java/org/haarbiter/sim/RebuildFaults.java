@@ -1,12 +1,7 @@
 package org.haarbiter.sim;
 
-import java.util.ArrayList;
-import java.util.List;
 import java.util.Objects;
 import org.haarbiter.common.api.AdminCommand;
-import org.haarbiter.common.model.Heartbeat;
-import org.haarbiter.common.model.Problem;
-import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.master.core.observed.RebuildLimits;
 import org.haarbiter.master.core.rules.RebuildRules;
 import org.haarbiter.master.core.state.Group;
@@ -74,21 +69,6 @@ final class RebuildFaults {
                 action.run();
             }
         });
-    }
-
-    /** Adds the problems that a real agent's loop and engine report about a rebuild. */
-    static Heartbeat withProblems(Heartbeat heartbeat, boolean running, boolean incomplete) {
-        if (!running && !incomplete) {
-            return heartbeat;
-        }
-        List<Problem> problems = new ArrayList<>(heartbeat.report().problems());
-        problems.add(Problem.warning(
-                running ? ProblemCode.REBUILD_IN_PROGRESS : ProblemCode.REBUILD_INCOMPLETE, "Rebuild.", ""));
-        return new Heartbeat(
-                heartbeat.session(),
-                heartbeat.sequence(),
-                heartbeat.probedAfterSequence(),
-                heartbeat.report().withProblems(problems));
     }
 
     /** True if the operator leaves this member's rebuild to the leader. */

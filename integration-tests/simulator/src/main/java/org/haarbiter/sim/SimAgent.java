@@ -353,9 +353,6 @@ final class SimAgent extends SimAgentProcess {
                             .withPreparation(new PreparationStatus(
                                     task.id(), task.purpose(), List.of(), "", List.of(), List.of())));
         }
-        if (world.rebuildsAutomatically()) {
-            heartbeat = RebuildFaults.withProblems(heartbeat, isRebuilding(), server.rebuilding);
-        }
         SimMaster lastLeader = leader;
         boolean toLeader = !due && lastLeader != null && lastLeader.isUp();
         world.sendHeartbeat(this, toLeader ? List.of(lastLeader) : world.masters, heartbeat);

@@ -8,6 +8,7 @@ import org.haarbiter.agent.engine.probe.ServerMonitor;
 import org.haarbiter.agent.engine.probe.ServerProbe;
 import org.haarbiter.agent.process.WatchedProcess;
 import org.haarbiter.common.model.AckStatus;
+import org.haarbiter.common.model.DataValidity;
 import org.haarbiter.common.model.ReplicationStatus;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.position.PositionKind;
@@ -252,7 +253,7 @@ final class SimProbe implements ServerProbe<WatchedProcess> {
                 second.ackStatus(),
                 second.sendsAcks(),
                 first.problems(),
-                server.rebuilding,
+                server.rebuilding ? DataValidity.REBUILD_INTERRUPTED : DataValidity.VALID,
                 first.priority(),
                 null,
                 first.eligibility(),

@@ -14,6 +14,7 @@ import java.util.function.Consumer;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.common.model.AckStatus;
 import org.haarbiter.common.model.ConnectivityFailure;
+import org.haarbiter.common.model.DataValidity;
 import org.haarbiter.common.model.Eligibility;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.PriorPosition;
@@ -464,7 +465,7 @@ final class SimServer extends SimProcess {
                 new AckStatus(0, 0, 0),
                 false,
                 List.of(),
-                false,
+                DataValidity.VALID,
                 Observation.DEFAULT_PRIORITY,
                 null,
                 Eligibility.UNKNOWN,
@@ -1352,7 +1353,7 @@ final class SimServer extends SimProcess {
                         replicaConnections()),
                 semiSync,
                 List.of(),
-                rebuilding,
+                rebuilding ? DataValidity.REBUILD_INTERRUPTED : DataValidity.VALID,
                 Observation.DEFAULT_PRIORITY,
                 null,
                 new Eligibility(

@@ -360,7 +360,8 @@ final class World {
                     + (e.acceptDataLoss() ? " accepting data loss" : "");
         }
         if (entry instanceof SwitchEntries.CandidateSelected e) {
-            return kind + " " + e.group() + " epoch " + e.epoch() + " " + e.candidate() + ": " + e.proof();
+            return kind + " " + e.group() + " epoch " + e.epoch() + " " + e.candidate() + ": "
+                    + e.proof().explanation();
         }
         if (entry instanceof MemberEntries.MemberJoined e) {
             return kind + " " + e.group() + " epoch " + e.epoch() + " "

@@ -6,7 +6,7 @@ import static org.haarbiter.sim.WithoutMastersTest.run;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.model.position.PositionKind;
 import org.haarbiter.master.core.observed.QuorumLossPolicy;
-import org.haarbiter.master.core.rules.TransitionRules;
+import org.haarbiter.master.core.rules.TransitionEffects;
 import org.haarbiter.master.core.state.Durability;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -53,7 +53,7 @@ class ReleaseTest {
 
     private static void releaseUntilDetaching(World world, SimGroup group) {
         long deadline = world.eventQueue.now() + 20 * SECOND;
-        while (!TransitionRules.isDetaching(world.invariants.latestState(), group.name)) {
+        while (!TransitionEffects.isDetaching(world.invariants.latestState(), group.name)) {
             assertThat(world.eventQueue.now())
                     .as(() -> world.explain(group.name))
                     .isLessThan(deadline);

@@ -13,6 +13,8 @@ import com.tngtech.archunit.core.importer.Location;
 import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
+import com.tngtech.archunit.library.dependencies.SliceAssignment;
+import com.tngtech.archunit.library.dependencies.SliceIdentifier;
 
 /** The allowed dependencies between packages; see docs/explanation/architecture.md. */
 @AnalyzeClasses(
@@ -217,6 +219,24 @@ class LayersTest {
     @ArchTest
     static final ArchRule NO_PACKAGE_CYCLES =
             slices().matching("org.haarbiter.(**)").should().beFreeOfCycles();
+
+    /** Each rule can be read without those that use it. */
+    @ArchTest
+    static final ArchRule NO_CYCLES_AMONG_RULES = slices().assignedFrom(new SliceAssignment() {
+                @Override
+                public SliceIdentifier getIdentifierOf(JavaClass type) {
+                    return type.getPackageName().equals("org.haarbiter.master.core.rules")
+                            ? SliceIdentifier.of(type.getName().split("\\$", -1)[0])
+                            : SliceIdentifier.ignore();
+                }
+
+                @Override
+                public String getDescription() {
+                    return "the top-level classes of the rules";
+                }
+            })
+            .should()
+            .beFreeOfCycles();
 
     /** A simple name must identify its class in a stack trace, a log line or a search. */
     @ArchTest

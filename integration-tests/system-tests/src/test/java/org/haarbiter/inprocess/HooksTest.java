@@ -106,6 +106,8 @@ class HooksTest {
                         "HA_HOOK=after",
                         "HA_GROUP=orders",
                         "HA_OUTCOME=completed",
+                        "HA_PROOF=drained",
+                        "HA_DATA_LOSS=none",
                         "HA_NEW_PRIMARY_HOST=" + MemoryArbiter.host(3),
                         "HA_NEW_PRIMARY_PORT=3306",
                         "ORC_COMMAND=graceful-master-takeover",

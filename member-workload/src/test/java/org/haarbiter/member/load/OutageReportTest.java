@@ -83,7 +83,7 @@ class OutageReportTest {
                 new SwitchView.Origin("PRIMARY_DEAD", "rule", "a exited", "north", false),
                 "a",
                 "b",
-                new SwitchView.Safety(false, "", ""),
+                new SwitchView.Safety(false, null, null, "", ""),
                 new OutageView(start, 800L, 100L, 700L, false, null),
                 start + 100,
                 700L,

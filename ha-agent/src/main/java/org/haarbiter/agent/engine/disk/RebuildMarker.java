@@ -6,6 +6,10 @@ import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Objects;
+import java.util.stream.Stream;
+import org.haarbiter.agent.engine.Observation;
+import org.haarbiter.common.model.DataValidity;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
@@ -20,15 +24,6 @@ import org.slf4j.LoggerFactory;
 public final class RebuildMarker {
     private static final Logger LOG = LoggerFactory.getLogger(RebuildMarker.class);
 
-    /** The donor value for a log reset, when no rebuild has started. */
-    private static final String LOG_RESET = "log-reset";
-
-    /** The donor value for a primary that has stopped writing its log, when no rebuild has started. */
-    private static final String LOG_CLOSED = "log-closed";
-
-    /** The donor value for a log truncation that cannot be verified, when no rebuild has started. */
-    private static final String UNVERIFIED_TRUNCATION = "unverified-truncation";
-
     private final Path directory;
     private final Path file;
     private volatile @Nullable Content content;
@@ -37,11 +32,17 @@ public final class RebuildMarker {
     /**
      * The marker's content.
      *
-     * @param donor the donor's address; a placeholder if the file cannot be read
+     * @param validity why the data is invalid; {@link DataValidity#REBUILD_INTERRUPTED} from the start of a rebuild
+     * @param donor the donor's address; a placeholder if there is none, or the file cannot be read
      * @param previousCloneId identifies the last clone that the server completed before this rebuild
      * @param epoch the epoch in which a MySQL clone began, as a decimal number; empty for other markers
      */
-    public record Content(String donor, String previousCloneId, String epoch) {}
+    public record Content(DataValidity validity, String donor, String previousCloneId, String epoch) {
+        /** Creates the marker of a rebuild. */
+        public Content(String donor, String previousCloneId, String epoch) {
+            this(DataValidity.REBUILD_INTERRUPTED, donor, previousCloneId, epoch);
+        }
+    }
 
     /** Reads the marker left by a previous agent, if any. */
     public RebuildMarker(Path stateDirectory) {
@@ -53,7 +54,13 @@ public final class RebuildMarker {
     private @Nullable Content read() {
         try {
             List<String> lines = Files.readAllLines(file, StandardCharsets.UTF_8);
+            DataValidity validity = Stream.of(
+                            DataValidity.LOG_RESET, DataValidity.LOG_CLOSED, DataValidity.TRUNCATION_UNVERIFIED)
+                    .filter(cause -> lines.size() > 3 && cause.name().equals(lines.get(3)))
+                    .findFirst()
+                    .orElse(DataValidity.REBUILD_INTERRUPTED);
             return new Content(
+                    validity,
                     lines.isEmpty() ? "?" : lines.get(0),
                     lines.size() < 2 ? "?" : lines.get(1),
                     lines.size() < 3 ? "" : lines.get(2));
@@ -74,55 +81,72 @@ public final class RebuildMarker {
     /** True if the server still has its data, but diverged from the group when its log was reset. */
     public boolean isLogReset() {
         Content current = content;
-        return current != null && current.donor().equals(LOG_RESET);
+        return current != null && current.validity() == DataValidity.LOG_RESET;
     }
 
     /** True if the server needs a rebuild, but none has started to replace its data. */
     public boolean hasOwnData() {
         Content current = content;
-        return current != null
-                && List.of(LOG_RESET, LOG_CLOSED, UNVERIFIED_TRUNCATION).contains(current.donor());
+        return current != null && current.validity().hasOwnData();
     }
 
     /**
-     * Why the server's data cannot be trusted; null if it can.
+     * Adds the validity of the server's data to an observation.
      *
      * @param rebuilding true while this agent is rebuilding the server
      */
-    public @Nullable Problem problem(boolean rebuilding) {
-        if (rebuilding) {
-            return Problem.warning(ProblemCode.REBUILD_IN_PROGRESS, "A rebuild of this server is in progress.", "");
-        }
+    public Observation applyTo(Observation observation, boolean rebuilding) {
         Content current = content;
-        if (isLogReset()) {
-            return Problem.warning(
-                    ProblemCode.REBUILD_REQUIRED,
-                    "The server's log was reset while it was writable, so its transactions reuse existing transaction IDs (recorded in "
-                            + file + ").",
-                    "Replace its data with hactl rebuild.");
+        DataValidity validity = validity(current, rebuilding);
+        Problem problem = describe(validity, current);
+        return problem == null ? observation : observation.asInvalid(validity, problem);
+    }
+
+    /** Why the server's data cannot be trusted; null if it can. The parameter is that of {@link #applyTo}. */
+    public @Nullable Problem problem(boolean rebuilding) {
+        Content current = content;
+        return describe(validity(current, rebuilding), current);
+    }
+
+    private static DataValidity validity(@Nullable Content current, boolean rebuilding) {
+        if (rebuilding) {
+            return DataValidity.REBUILDING;
         }
-        if (current != null && current.donor().equals(LOG_CLOSED)) {
-            return Problem.critical(
-                    ProblemCode.REBUILD_REQUIRED,
-                    "The server turned its binary log off while it was writable, so its last commits may exist only in its tables (recorded in "
-                            + file + ").",
-                    "Fix the cause in its error log, and restart it. Copy any rows that the primary lacks, then replace its data with hactl rebuild.");
-        }
-        if (hasOwnData()) {
-            return Problem.warning(
-                    ProblemCode.TRUNCATION_UNVERIFIED,
-                    "The truncation of the server's binary log cannot be verified, because the server was started with"
-                            + " innodb_force_recovery, InnoDB reported corruption, or the agent's record is damaged (recorded in "
-                            + file + ").",
-                    "Replace its data with hactl rebuild.");
-        }
-        return current == null
-                ? null
-                : Problem.warning(
+        return current == null ? DataValidity.VALID : current.validity();
+    }
+
+    private @Nullable Problem describe(DataValidity validity, @Nullable Content current) {
+        return switch (validity) {
+            case VALID, REBUILD_PENDING -> null;
+            case REBUILDING ->
+                Problem.warning(ProblemCode.REBUILD_IN_PROGRESS, "A rebuild of this server is in progress.", "");
+            case LOG_RESET ->
+                Problem.warning(
+                        ProblemCode.REBUILD_REQUIRED,
+                        "The server's log was reset while it was writable, so its transactions reuse existing transaction IDs (recorded in "
+                                + file + ").",
+                        "Replace its data with hactl rebuild.");
+            case LOG_CLOSED ->
+                Problem.critical(
+                        ProblemCode.REBUILD_REQUIRED,
+                        "The server turned its binary log off while it was writable, so its last commits may exist only in its tables (recorded in "
+                                + file + ").",
+                        "Fix the cause in its error log, and restart it. Copy any rows that the primary lacks, then replace its data with hactl rebuild.");
+            case TRUNCATION_UNVERIFIED ->
+                Problem.warning(
+                        ProblemCode.TRUNCATION_UNVERIFIED,
+                        "The truncation of the server's binary log cannot be verified, because the server was started with"
+                                + " innodb_force_recovery, InnoDB reported corruption, or the agent's record is damaged (recorded in "
+                                + file + ").",
+                        "Replace its data with hactl rebuild.");
+            case REBUILD_INTERRUPTED ->
+                Problem.warning(
                         ProblemCode.REBUILD_INCOMPLETE,
-                        "The server's data is incomplete: a rebuild from " + current.donor()
+                        "The server's data is incomplete: a rebuild from "
+                                + Objects.requireNonNull(current).donor()
                                 + " started and has not succeeded yet (recorded in " + file + ").",
                         "If the rebuild does not resume, run hactl rebuild again.");
+        };
     }
 
     /** Durably writes the marker for a rebuild from this donor. */
@@ -134,24 +158,26 @@ public final class RebuildMarker {
     public synchronized void write(Content newContent) throws IOException {
         Files.createDirectories(directory);
         DurableFiles.replace(
-                file, newContent.donor() + "\n" + newContent.previousCloneId() + "\n" + newContent.epoch() + "\n");
+                file,
+                newContent.donor() + "\n" + newContent.previousCloneId() + "\n" + newContent.epoch() + "\n"
+                        + newContent.validity() + "\n");
         content = newContent;
         unwritten = null;
     }
 
     /** Durably writes the marker for a server whose log was reset while it was writable. */
     public void writeLogReset() throws IOException {
-        markOwnData(LOG_RESET);
+        markOwnData(DataValidity.LOG_RESET);
     }
 
     /** Durably writes the marker for a server that may have committed without logging. */
     public void writeLogClosed() throws IOException {
-        markOwnData(LOG_CLOSED);
+        markOwnData(DataValidity.LOG_CLOSED);
     }
 
     /** The disk that stopped the server's log may be this one too, so the marker counts even if it cannot be written. */
-    private synchronized void markOwnData(String cause) throws IOException {
-        Content newContent = new Content(cause, "?", "");
+    private synchronized void markOwnData(DataValidity cause) throws IOException {
+        Content newContent = new Content(cause, "?", "?", "");
         content = newContent;
         unwritten = newContent;
         write(newContent);
@@ -176,7 +202,7 @@ public final class RebuildMarker {
 
     /** Durably writes the marker for a server that may have kept transactions that were removed from its log. */
     public void writeUnverifiedTruncation() throws IOException {
-        write(new Content(UNVERIFIED_TRUNCATION, "?", ""));
+        markOwnData(DataValidity.TRUNCATION_UNVERIFIED);
     }
 
     /** Removes the marker: the data is complete. */

@@ -23,6 +23,7 @@ import org.haarbiter.common.http.HttpClientException;
 import org.haarbiter.common.http.JsonHttpClient;
 import org.haarbiter.common.model.AckStatus;
 import org.haarbiter.common.model.ClusterNode;
+import org.haarbiter.common.model.DataValidity;
 import org.haarbiter.common.model.Eligibility;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
@@ -468,7 +469,7 @@ final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodePro
                 new AckStatus(-1, 0, 0),
                 sendsAcks,
                 problems,
-                false,
+                DataValidity.VALID,
                 housekeeper.priority(),
                 new ClusterNode(
                         node.name(),

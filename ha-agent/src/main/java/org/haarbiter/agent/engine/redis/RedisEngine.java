@@ -181,8 +181,7 @@ public final class RedisEngine implements Engine {
     }
 
     private Observation withRebuildState(Observation observation) {
-        Problem reason = rebuildProblem();
-        return reason == null ? observation : observation.asRebuilding(reason);
+        return marker.applyTo(observation, rebuilding.get());
     }
 
     private @Nullable Problem rebuildProblem() {

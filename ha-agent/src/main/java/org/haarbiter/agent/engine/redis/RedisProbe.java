@@ -9,6 +9,7 @@ import org.haarbiter.agent.engine.disk.DiskCanary;
 import org.haarbiter.agent.engine.probe.RejectedConnections;
 import org.haarbiter.agent.process.ExitHandler;
 import org.haarbiter.common.model.AckStatus;
+import org.haarbiter.common.model.DataValidity;
 import org.haarbiter.common.model.Eligibility;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
@@ -235,7 +236,7 @@ final class RedisProbe extends RedisServerProbe {
                         info.replicas(maxLagSeconds)),
                 sendsAcks,
                 problems,
-                false,
+                DataValidity.VALID,
                 // Priority 0 means never promote, and is kept.
                 info.role().priority() > 0 && (snapshotFailing || housekeeper.promoteLast() || failedCommands > 0)
                         ? Observation.LAST_PRIORITY

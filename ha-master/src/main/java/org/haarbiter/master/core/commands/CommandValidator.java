@@ -14,7 +14,7 @@ import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.rules.CommandOutcome;
 import org.haarbiter.master.core.rules.LogRecovery;
 import org.haarbiter.master.core.rules.SwitchoverInitiator;
-import org.haarbiter.master.core.rules.TransitionRules;
+import org.haarbiter.master.core.rules.TransitionEffects;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.DnsNameConflicts;
 import org.haarbiter.master.core.state.DrillPolicy;
@@ -49,7 +49,7 @@ public final class CommandValidator {
         if (!group.isEmpty() && !groups.contains(group) && !allowsUnknownGroup) {
             return CommandOutcome.rejected("no group '" + group + "' (known: " + String.join(", ", groups) + ")");
         }
-        if (TransitionRules.isDetaching(state, group)
+        if (TransitionEffects.isDetaching(state, group)
                 && !(command instanceof AdminCommand.Release || command instanceof AdminCommand.DeleteGroup)) {
             return CommandOutcome.rejected(
                     "group '" + group + "' is being released, and its primary may be writable without a lease"

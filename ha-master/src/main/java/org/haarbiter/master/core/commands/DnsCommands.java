@@ -53,7 +53,7 @@ public final class DnsCommands {
         if (!(group.phase() instanceof Phase.Steady)) {
             return SwitchoverInitiator.rejectInProgress(group);
         }
-        return SwitchoverInitiator.isPrimaryHealthy(snapshot, group)
+        return snapshot.isPrimaryHealthy()
                 ? CommandOutcome.accepted(
                         new DnsEntries.EpochRaised(
                                 group.name(),

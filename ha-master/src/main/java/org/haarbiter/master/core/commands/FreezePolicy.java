@@ -7,7 +7,6 @@ import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
-import org.haarbiter.master.core.rules.SwitchoverInitiator;
 import org.haarbiter.master.core.state.CheckedEndpoint;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.EndpointGroup;
@@ -68,7 +67,7 @@ final class FreezePolicy {
      */
     static boolean hasFault(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
-        return !SwitchoverInitiator.isPrimaryHealthy(snapshot, group)
+        return !snapshot.isPrimaryHealthy()
                 || group.replicas().size() < group.requiredAcks()
                 || lacksVirtualIp(snapshot.reportOf(group.primary()))
                 || group.members().values().stream()

@@ -9,6 +9,7 @@ import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.model.ConfigSnapshot;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.position.Position;
 import org.haarbiter.master.core.observed.EligibilityCheck;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
@@ -64,10 +65,8 @@ final class MemberCommands {
         String minPosition = group.minPosition();
         int otherReplicas = group.replicas().size() - (member.status() == MembershipStatus.IN_SYNC ? 1 : 0);
         if (member.status() == MembershipStatus.IN_SYNC && group.isLosslessByAcks()) {
-            ReceivedReport primary = snapshot.reportOf(group.primary());
-            if (primary == null
-                    || !SwitchoverInitiator.isPrimaryHealthy(snapshot, group)
-                    || !snapshot.reportedInCurrentTerm(primary)) {
+            ReceivedReport primary = snapshot.healthyPrimary();
+            if (primary == null || !snapshot.reportedInCurrentTerm(primary)) {
                 return CommandOutcome.rejected(name + " cannot be removed while " + group.primary()
                         + " is unhealthy: it may have acknowledged writes that no other replica has (hactl why "
                         + group.name() + ")");
@@ -79,12 +78,13 @@ final class MemberCommands {
                         + " replica(s) (stop the server of " + name + " first)");
             }
             // The probe that notices a disconnect has read the position earlier.
-            long disconnectedNanos = primary.since().syncReplicasNanos();
-            if (!snapshot.probedAfter(disconnectedNanos, primary)) {
+            Position barrier =
+                    snapshot.barrierSince(primary.since().syncReplicasNanos()).position();
+            if (barrier == null) {
                 return CommandOutcome.rejected(name + " cannot be removed yet: the sync replicas of " + group.primary()
                         + " have just changed (retry in a second)");
             }
-            minPosition = primary.logged().toString();
+            minPosition = barrier.toString();
         }
         return CommandOutcome.accepted(
                 new MemberEntries.MemberRemoved(
@@ -341,7 +341,7 @@ final class MemberCommands {
         TreeMap<String, String> evidence = new TreeMap<>();
         ReceivedReport primary = snapshot.reportOf(group.primary());
         var errant = primary == null ? lastReport.received() : lastReport.errantRelativeTo(primary, group);
-        if (lastReport.report().rebuilding()) {
+        if (!lastReport.data().isValid()) {
             evidence.put(
                     "errant_acknowledged",
                     "unknown: its position does not identify its data after a log reset or an interrupted rebuild");

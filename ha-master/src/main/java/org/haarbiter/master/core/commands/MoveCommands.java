@@ -4,7 +4,7 @@ import java.util.TreeSet;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
-import org.haarbiter.master.core.rules.AdoptionRule;
+import org.haarbiter.master.core.rules.AdoptionCheck;
 import org.haarbiter.master.core.rules.CommandOutcome;
 import org.haarbiter.master.core.rules.SwitchoverInitiator;
 import org.haarbiter.master.core.rules.Verdict;
@@ -39,7 +39,7 @@ final class MoveCommands {
         if (!(group.phase() instanceof Phase.Steady)) {
             return SwitchoverInitiator.rejectInProgress(group);
         }
-        if (!SwitchoverInitiator.isPrimaryHealthy(snapshot, group)) {
+        if (!snapshot.isPrimaryHealthy()) {
             return CommandOutcome.rejected(
                     "the primary of group '" + group.name() + "' is unhealthy (hactl why " + group.name() + ")");
         }
@@ -87,7 +87,7 @@ final class MoveCommands {
             return CommandOutcome.rejected(
                     "group '" + snapshot.name() + "' is not reserved for a move to this arbiter cluster");
         }
-        if (!command.force() && AdoptionRule.checkUnowned(snapshot) instanceof Verdict.Block block) {
+        if (!command.force() && AdoptionCheck.checkUnowned(snapshot) instanceof Verdict.Block block) {
             return CommandOutcome.rejected(block.message());
         }
         return ownerChanged(

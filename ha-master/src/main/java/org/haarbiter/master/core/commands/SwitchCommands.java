@@ -13,8 +13,8 @@ import org.haarbiter.master.core.observed.EpochReports;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.observed.Timeouts;
-import org.haarbiter.master.core.rules.AdoptionRule;
-import org.haarbiter.master.core.rules.CandidateSelector;
+import org.haarbiter.master.core.rules.AdoptionCheck;
+import org.haarbiter.master.core.rules.CandidateRanking;
 import org.haarbiter.master.core.rules.CommandOutcome;
 import org.haarbiter.master.core.rules.GoalPlanner;
 import org.haarbiter.master.core.rules.LogRecovery;
@@ -101,7 +101,7 @@ final class SwitchCommands {
             return member + " cannot be promoted: it is being rebuilt from " + donor.name()
                     + " (wait until it is replicating)";
         }
-        return lastReport.report().rebuilding()
+        return !lastReport.data().isValid()
                 ? member + " cannot be promoted: its data is incomplete: "
                         + lastReport.report().problems().stream()
                                 .map(Problem::text)
@@ -150,7 +150,7 @@ final class SwitchCommands {
                 .noneMatch(member -> !member.equals(group.primary()) && promotionBlocker(snapshot, member) == null)) {
             return CommandOutcome.rejected(
                     "no member can take over from " + group.primary() + ": no other member of group '" + group.name()
-                            + "' is available" + SwitchoverInitiator.describeIneligible(snapshot));
+                            + "' is available" + EligibilityCheck.describeIneligible(snapshot));
         }
         return startFailover(snapshot, group, target, command.acceptDataLoss(), command);
     }
@@ -196,8 +196,7 @@ final class SwitchCommands {
             return CommandOutcome.rejected(command.member() + " is not eligible for promotion: " + ineligibleReason
                     + " (--accept-data-loss overrides)");
         }
-        boolean switchover =
-                !switching && SwitchoverInitiator.isPrimaryHealthy(snapshot, group) && !command.acceptDataLoss();
+        boolean switchover = !switching && snapshot.isPrimaryHealthy() && !command.acceptDataLoss();
         if (switchover && member.status() == MembershipStatus.OUT_OF_SYNC) {
             return CommandOutcome.rejected(command.member() + " does not replicate from the primary");
         }
@@ -207,15 +206,15 @@ final class SwitchCommands {
     }
 
     private static CommandOutcome adopt(GroupSnapshot snapshot, AdminCommand.Promote command, ReceivedReport target) {
-        String ownerProblem = AdoptionRule.foreignOwnerReason(snapshot);
+        String ownerProblem = AdoptionCheck.foreignOwnerReason(snapshot);
         if (ownerProblem != null) {
             return CommandOutcome.rejected(ownerProblem);
         }
-        Verdict.Block unsupported = AdoptionRule.unsupportedMember(snapshot);
+        Verdict.Block unsupported = AdoptionCheck.unsupportedMember(snapshot);
         if (unsupported != null) {
             return CommandOutcome.rejected(unsupported.message());
         }
-        String staleReason = AdoptionRule.staleReason(snapshot, target);
+        String staleReason = AdoptionCheck.staleReason(snapshot, target);
         boolean hasStamps = EpochReports.newest(snapshot.epochs().stamps()).epoch() > 0;
         String otherWriter = hasStamps ? LogRecovery.otherWriter(snapshot, target) : null;
         if (otherWriter != null) {
@@ -243,7 +242,7 @@ final class SwitchCommands {
             return CommandOutcome.rejected(command.member() + " replicates from " + source
                     + ", which has not reported, so its position is unknown (--accept-data-loss overrides)");
         }
-        if (!target.report().historyComplete() && !command.acceptDataLoss()) {
+        if (!target.data().isComplete() && !command.acceptDataLoss()) {
             return CommandOutcome.rejected(command.member()
                     + " was restarted and may have lost acknowledged writes that other members have"
                     + " (--accept-data-loss overrides)");
@@ -280,8 +279,8 @@ final class SwitchCommands {
             }
         }
         Verdict.Fire fire =
-                AdoptionRule.adopt(snapshot, target, command.acceptDataLoss(), command.actor(), command.reason());
-        String mismatch = AdoptionRule.registrationMismatch(snapshot);
+                AdoptionCheck.adopt(snapshot, target, command.acceptDataLoss(), command.actor(), command.reason());
+        String mismatch = AdoptionCheck.registrationMismatch(snapshot);
         return CommandOutcome.accepted(
                 fire.entry(),
                 fire.message() + (mismatch == null ? "" : ", although it differs from its registration: " + mismatch));
@@ -295,15 +294,15 @@ final class SwitchCommands {
         if (!(group.phase() instanceof Phase.Steady)) {
             return SwitchoverInitiator.rejectInProgress(group);
         }
-        boolean primaryHealthy = SwitchoverInitiator.isPrimaryHealthy(snapshot, group);
+        boolean primaryHealthy = snapshot.isPrimaryHealthy();
         boolean hasCandidate = snapshot.reachableReplicas().stream()
                 .anyMatch(replica -> EligibilityCheck.isElectable(snapshot, replica)
                         && !(primaryHealthy && EligibilityCheck.promotionBlocker(snapshot, replica) != null));
         if (!hasCandidate) {
             return CommandOutcome.rejected("no other member of group '" + group.name() + "' can be promoted"
-                    + SwitchoverInitiator.describeIneligible(snapshot));
+                    + EligibilityCheck.describeIneligible(snapshot));
         }
-        ReceivedReport best = primaryHealthy ? CandidateSelector.bestReplica(snapshot) : null;
+        ReceivedReport best = primaryHealthy ? CandidateRanking.bestReplica(snapshot) : null;
         return best == null
                 ? startFailover(snapshot, group, null, false, command)
                 : SwitchoverInitiator.prepare(snapshot, best, command.actor(), command.reason());
@@ -364,7 +363,7 @@ final class SwitchCommands {
 
     /** The first reason why the group is not fully healthy; null if there is none. */
     private static @Nullable String healthProblem(GroupSnapshot snapshot, Group group) {
-        if (!SwitchoverInitiator.isPrimaryHealthy(snapshot, group)) {
+        if (!snapshot.isPrimaryHealthy()) {
             return group.primary() + " is unhealthy";
         }
         for (Member member : group.members().values()) {

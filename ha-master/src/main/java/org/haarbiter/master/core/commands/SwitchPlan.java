@@ -5,8 +5,10 @@ import java.util.List;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.common.model.DataLoss;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.Proof;
 import org.haarbiter.master.core.observed.EligibilityCheck;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
@@ -72,7 +74,7 @@ public record SwitchPlan(
      */
     public static SwitchPlan of(ClusterState state, GroupSnapshot snapshot, boolean failover, @Nullable String target) {
         Group group = snapshot.adopted();
-        boolean switchover = !failover && SwitchoverInitiator.isPrimaryHealthy(snapshot, group);
+        boolean switchover = !failover && snapshot.isPrimaryHealthy();
         List<ReceivedReport> eligible = new ArrayList<>();
         List<Candidate> manualOnly = new ArrayList<>();
         List<Candidate> ineligible = new ArrayList<>();
@@ -183,11 +185,12 @@ public record SwitchPlan(
                         0,
                         "",
                         replicas,
-                        ACTOR,
+                        new Proof(Proof.Basis.OPERATOR, DataLoss.UNKNOWN, ACTOR),
+                        new TreeMap<>(),
                         noDetails,
                         snapshot.timestampMillis()),
-                new SwitchEntries.SwitchCompleted(group.name(), epoch, noDetails, snapshot.timestampMillis())));
-        if (SwitchoverInitiator.isPrimaryHealthy(snapshot, group)) {
+                new SwitchEntries.SwitchCompleted(group.name(), epoch, new TreeMap<>(), snapshot.timestampMillis())));
+        if (snapshot.isPrimaryHealthy()) {
             entries.add(MemberEntries.MemberJoined.of(
                     group.name(), epoch, group.primaryMember(), ACTOR, snapshot.timestampMillis()));
         }

@@ -11,12 +11,11 @@ import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ServerChange.Method;
 import org.haarbiter.common.model.ServerChange.Purpose;
 import org.haarbiter.master.core.observed.GroupSnapshot;
-import org.haarbiter.master.core.rules.AdoptionRule;
+import org.haarbiter.master.core.rules.AdoptionCheck;
 import org.haarbiter.master.core.rules.CommandOutcome;
 import org.haarbiter.master.core.rules.LogRecovery;
-import org.haarbiter.master.core.rules.SwitchoverInitiator;
+import org.haarbiter.master.core.rules.TransitionEffects;
 import org.haarbiter.master.core.rules.TransitionMembers;
-import org.haarbiter.master.core.rules.TransitionRules;
 import org.haarbiter.master.core.rules.Verdict;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Transition;
@@ -51,7 +50,7 @@ public final class TransitionCommands {
     }
 
     static CommandOutcome release(GroupSnapshot snapshot, AdminCommand.Release command) {
-        if (!TransitionRules.isDetaching(snapshot.state(), snapshot.name())) {
+        if (!TransitionEffects.isDetaching(snapshot.state(), snapshot.name())) {
             return request(snapshot, Purpose.RELEASE, command.noSwitchover(), false, command);
         }
         Group group = snapshot.adopted();
@@ -139,12 +138,12 @@ public final class TransitionCommands {
     private static @Nullable String groupObstacle(GroupSnapshot snapshot, TransitionMembers members) {
         Group group = snapshot.group();
         if (!snapshot.ownerCluster().isEmpty()) {
-            return AdoptionRule.foreignOwnerReason(snapshot);
+            return AdoptionCheck.foreignOwnerReason(snapshot);
         }
-        if (group == null ? AdoptionRule.isPaused(snapshot) : snapshot.pause() != null) {
+        if (group == null ? AdoptionCheck.isPaused(snapshot) : snapshot.pause() != null) {
             return "the group is paused ('hactl resume' ends a pause)";
         }
-        Verdict.Block unsupported = group == null ? AdoptionRule.unsupportedMember(snapshot) : null;
+        Verdict.Block unsupported = group == null ? AdoptionCheck.unsupportedMember(snapshot) : null;
         if (unsupported != null) {
             return unsupported.message();
         }
@@ -158,8 +157,7 @@ public final class TransitionCommands {
                             ? " (start it)"
                             : " (start it, or remove a member that is permanently gone with 'hactl member remove')");
         }
-        if (group != null
-                && (LogRecovery.isOutdated(snapshot) || !SwitchoverInitiator.isPrimaryHealthy(snapshot, group))) {
+        if (group != null && (LogRecovery.isOutdated(snapshot) || !snapshot.isPrimaryHealthy())) {
             return "the primary is unhealthy (hactl why " + group.name() + ")";
         }
         return members.error();
@@ -167,7 +165,7 @@ public final class TransitionCommands {
 
     private static @Nullable String adoptionObstacle(
             GroupSnapshot snapshot, TransitionMembers members, boolean ignoreUnmanaged) {
-        if (AdoptionRule.checkRequested(snapshot, "", true) instanceof Verdict.Block block) {
+        if (AdoptionCheck.checkRequested(snapshot, "", true) instanceof Verdict.Block block) {
             return block.message();
         }
         String broken = members.notReplicating();
@@ -204,7 +202,7 @@ public final class TransitionCommands {
         for (String candidate :
                 members.matching(member -> target.equals(primary) ? !member.equals(primary) : member.equals(target))) {
             MemberReport report = members.report(candidate);
-            List<Problem> blockers = AdoptionRule.lastingBlockers(report);
+            List<Problem> blockers = AdoptionCheck.lastingBlockers(report);
             if (report.electable() && blockers.isEmpty()) {
                 return null;
             }

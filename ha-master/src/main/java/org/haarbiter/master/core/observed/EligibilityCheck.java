@@ -1,5 +1,7 @@
 package org.haarbiter.master.core.observed;
 
+import java.util.ArrayList;
+import java.util.List;
 import org.haarbiter.common.model.ConnectivityFailure;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.master.core.state.Group;
@@ -209,5 +211,19 @@ public final class EligibilityCheck {
                                             .get(group.primary());
                     return failure != null && failure.rejected();
                 });
+    }
+
+    /** The promotion blockers of the reachable replicas, as a message suffix; empty if there are none. */
+    public static String describeIneligible(GroupSnapshot snapshot) {
+        List<String> reasons = new ArrayList<>();
+        for (Member replica : snapshot.reachableReplicas()) {
+            String addressProblem = unconfirmedAddress(snapshot, replica.name());
+            String reason = addressProblem != null ? addressProblem : promotionBlocker(snapshot, replica);
+            reason = reason != null ? reason : policyExclusion(snapshot, replica);
+            if (reason != null) {
+                reasons.add(replica.name() + ": " + reason);
+            }
+        }
+        return reasons.isEmpty() ? "" : " (" + String.join("; ", reasons) + ")";
     }
 }

@@ -235,22 +235,76 @@ public record GroupSnapshot(
         return reportedInCurrentTerm(lastReport) && lastReport.probedNanos() >= nanos;
     }
 
-    /**
-     * True if the replica has received every write that a replica can have acknowledged by this time: all that the
-     * primary had {@linkplain ReceivedReport#logged logged} at a later probe. That need not be the latest probe: under
-     * continuous writes, the reports of a distant replica may never reach that.
-     */
-    public boolean hasCaughtUpSince(long nanos, ReceivedReport replica) {
+    /** The barrier for the writes that a replica can have acknowledged by this time. */
+    public CommitBarrier barrierSince(long nanos) {
         ReceivedReport primary = reportOf(adopted().primary());
-        if (primary == null || !probedAfter(nanos, primary)) {
-            return false;
+        if (primary == null || !reportedInCurrentTerm(primary)) {
+            return CommitBarrier.UNKNOWN;
         }
         // The history counts only from the last change of the primary's term, process, epoch or sync replicas.
         long unchangedSinceNanos = Math.max(
                 Math.max(primary.since().termNanos(), writableSinceNanos()),
                 Math.max(primary.since().stateNanos(), primary.since().syncReplicasNanos()));
-        return replica.received().covers(primary.logged())
-                || positions.caughtUpNanos(replica.received()) >= Math.max(nanos, unchangedSinceNanos);
+        return CommitBarrier.since(nanos, primary).orEarlierIn(positions, Math.max(nanos, unchangedSinceNanos));
+    }
+
+    /** The member's report if it is fresh and its server is running; otherwise null. */
+    public @Nullable ReceivedReport runningReport(String member) {
+        return isInState(ServerState.RUNNING, member) ? reports.get(member) : null;
+    }
+
+    /** The primary's {@link #runningReport} if it is writable at the group's epoch; otherwise null. */
+    public @Nullable ReceivedReport healthyPrimary() {
+        ReceivedReport primary = runningReport(adopted().primary());
+        return primary != null && primary.report().writableEpoch() == adopted().epoch() ? primary : null;
+    }
+
+    /** True if there is a {@link #healthyPrimary}. */
+    public boolean isPrimaryHealthy() {
+        return healthyPrimary() != null;
+    }
+
+    /** The reports of the {@link #reachableReplicas}. */
+    public List<ReceivedReport> runningReplicas() {
+        return reachableReplicas().stream()
+                .map(replica -> reports.get(replica.name()))
+                .toList();
+    }
+
+    /**
+     * The member's {@link #runningReport} if it was fenced or sealed at this epoch, receives nothing, and has valid data; otherwise null.
+     */
+    public @Nullable ReceivedReport sealedReport(@Nullable String member) {
+        ReceivedReport lastReport = member == null ? null : runningReport(member);
+        if (lastReport == null) {
+            return null;
+        }
+        MemberReport report = lastReport.report();
+        boolean fencedOrSealed = report.fencedEpoch() == adopted().epoch()
+                || report.sealedEpoch() == adopted().epoch();
+        return fencedOrSealed
+                        && !report.writable()
+                        && !report.receiving()
+                        && lastReport.data().isValid()
+                ? lastReport
+                : null;
+    }
+
+    /**
+     * True if the agents enforce roles already, so that the primary needs leases: the masters have lost their log, or the group has moved
+     * here. A writable server whose agent has never had a role is not taken over because of another agent's leftover state.
+     */
+    public boolean isAlreadyManaged() {
+        boolean managed = false;
+        for (ReceivedReport member : reports.values()) {
+            MemberReport report = member.report();
+            if (report.acceptedEpoch() > 0 || report.peerLeaseStatus().stamp().epoch() > 0) {
+                managed = true;
+            } else if (report.writable()) {
+                return false;
+            }
+        }
+        return managed;
     }
 
     /** True if the member is fresh and in this state. */

@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
  * @param hookVeto the reason why the pre-switch hook vetoes the current switchover; empty without a veto, null until
  *     the hook finishes
  * @param nextRejoinNanos the earliest time at which each member that has rejoined before may do so again
- * @param switchDurations durations of the current switch so far, for the log
+ * @param phaseMicros the durations of the current switch's phases so far, for the log
  * @param detection how long the primary has not served writes, for the log entry of a failover that starts now
  */
 public record GroupTimestamps(
@@ -38,5 +38,5 @@ public record GroupTimestamps(
         SortedSet<String> removedNames,
         @Nullable String hookVeto,
         SortedMap<String, Long> nextRejoinNanos,
-        SortedMap<String, String> switchDurations,
+        SortedMap<String, Long> phaseMicros,
         Detection detection) {}

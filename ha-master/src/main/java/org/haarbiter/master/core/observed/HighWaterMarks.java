@@ -12,8 +12,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Detects members that are behind their earlier reports, as after a restore from a snapshot. The member's agent cannot
  * detect that if its own state was restored too. Every master keeps the marks in memory, so they survive a leader
- * change. A master without a recent mark for a restarted server flags its reports as {@linkplain
- * ReceivedReport#unverified unverified}. Confined to the arbiter's thread.
+ * change. A master without a recent mark for a restarted server flags its start as not {@linkplain
+ * DataState#startVerified verified}. Confined to the arbiter's thread.
  */
 public final class HighWaterMarks {
     /**
@@ -59,7 +59,7 @@ public final class HighWaterMarks {
      * Records a member's report.
      *
      * @param primary the latest report of the group's primary; null if there is none
-     * @return the report, {@linkplain ReceivedReport#belowMark marked} while the member is below its high-water mark
+     * @return the report, with the result in its {@link DataState}
      */
     public ReceivedReport check(@Nullable Group group, ReceivedReport received, @Nullable ReceivedReport primary) {
         MemberReport report = received.report();
@@ -68,10 +68,10 @@ public final class HighWaterMarks {
         if (group == null
                 || report.positionKind() != group.positionKind()
                 || !group.members().containsKey(member)
-                || report.rebuilding()) {
+                || !received.data().isValid()) {
             forget(member);
             // A restarted master receives heartbeats before it has applied its log, and may decide on these reports.
-            return confirmed ? received : received.asUnverified();
+            return confirmed ? received : received.withData(received.data().unverified());
         }
         if (report.writableEpoch() == group.epoch()) {
             lastWriteNanos = Math.max(lastWriteNanos, received.since().receivedNanos());
@@ -82,7 +82,7 @@ public final class HighWaterMarks {
             // The report of an exited server has the last position that its agent saw, if any.
             if (report.state() != ServerState.RUNNING
                     && !(exited && !received.received().isEmpty())) {
-                return confirmed ? received : received.asUnverified();
+                return confirmed ? received : received.withData(received.data().unverified());
             }
             tracked = new TrackedMember(markOf(received));
             members.put(member, tracked);
@@ -97,8 +97,15 @@ public final class HighWaterMarks {
             tracked.verified |= confirmed;
             tracked.exited = true;
         }
-        ReceivedReport checked = confirmed || tracked.verified ? received : received.asUnverified();
-        return tracked.belowSinceNanos == null ? checked : checked.belowMark(tracked.mark);
+        DataState data = confirmed || tracked.verified
+                ? received.data()
+                : received.data().unverified();
+        if (tracked.belowSinceNanos != null) {
+            boolean keptApplied = !report.positionKind().resyncsAutomatically()
+                    && received.received().covers(tracked.mark.applied());
+            data = data.belowMark(tracked.mark, keptApplied);
+        }
+        return received.withData(data);
     }
 
     private void compare(
@@ -118,7 +125,7 @@ public final class HighWaterMarks {
         tracked.belowSinceNanos = null;
         // A restarted Redis server's position replaces the mark only once the server is part of the group's history
         // again.
-        if (!report.positionKind().resyncsAutomatically() || report.historyComplete()) {
+        if (!report.positionKind().resyncsAutomatically() || received.data().isComplete()) {
             tracked.mark = markOf(received);
             tracked.exited = false;
         }
@@ -161,7 +168,7 @@ public final class HighWaterMarks {
             return true;
         }
         // A running server may begin an unrelated history, for example when it frees its backlog.
-        return report.historyComplete() && !(sameProcess && mark.received().covers(received.received()));
+        return received.data().isComplete() && !(sameProcess && mark.received().covers(received.received()));
     }
 
     /**
@@ -181,9 +188,8 @@ public final class HighWaterMarks {
                 && primary != null
                 && primary.report().state() == ServerState.RUNNING
                 && primary.report().writableEpoch() == group.epoch()
-                && primary.missedMark() == null
-                && primary.probedNanos() >= belowSince
-                && received.received().covers(primary.logged());
+                && primary.data().missedMark() == null
+                && CommitBarrier.since(belowSince, primary).isReachedBy(received);
     }
 
     /** Discards a member's mark. */

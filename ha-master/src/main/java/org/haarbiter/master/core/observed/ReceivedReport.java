@@ -6,8 +6,6 @@ import java.util.Objects;
 import java.util.stream.Stream;
 import org.haarbiter.common.model.ClusterNode;
 import org.haarbiter.common.model.MemberReport;
-import org.haarbiter.common.model.Problem;
-import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ShardStatus;
 import org.haarbiter.common.model.position.Position;
@@ -27,9 +25,7 @@ import org.jspecify.annotations.Nullable;
  * @param arrivedNanos when the report arrived
  * @param probedNanos a lower bound for the start of the report's probe, valid if the report is from the current term;
  *     {@link Long#MIN_VALUE} if unknown
- * @param missedMark the member's high-water mark while the member is below it; otherwise null
- * @param unverified the server may have started from restored data, and this master has no recent high-water mark to
- *     compare it with
+ * @param data how far the member's data can be trusted
  */
 public record ReceivedReport(
         MemberReport report,
@@ -39,8 +35,7 @@ public record ReceivedReport(
         Since since,
         long arrivedNanos,
         long probedNanos,
-        HighWaterMarks.@Nullable Mark missedMark,
-        boolean unverified) {
+        DataState data) {
     /**
      * When the member's current values were first reported.
      *
@@ -115,24 +110,11 @@ public record ReceivedReport(
                 .orElse(null);
     }
 
-    /** True if the member's agent is running a rebuild. */
-    public boolean isTransferring() {
-        return isTransferring(report);
-    }
-
-    private static boolean isTransferring(MemberReport report) {
-        for (Problem problem : report.problems()) {
-            if (problem.code() == ProblemCode.REBUILD_IN_PROGRESS) {
-                return true;
-            }
-        }
-        return false;
-    }
-
     /** Combines a new report with the previous one. */
     public static ReceivedReport next(
             @Nullable ReceivedReport previous, MemberReport report, long arrivedNanos, long probedNanos) {
         PositionKind kind = report.positionKind();
+        DataState data = DataState.reportedBy(report);
         if (previous == null) {
             return new ReceivedReport(
                     report,
@@ -156,8 +138,7 @@ public record ReceivedReport(
                             arrivedNanos),
                     arrivedNanos,
                     probedNanos,
-                    null,
-                    false);
+                    data);
         }
         MemberReport previousReport = previous.report();
         boolean sameInstance = previousReport.instance().equals(report.instance());
@@ -219,7 +200,7 @@ public record ReceivedReport(
                                         == previousReport.peerLeaseStatus().primaryUnreachableEpoch()
                                 ? previous.since().primaryUnreachableNanos()
                                 : arrivedNanos,
-                        isTransferring(previousReport) || isTransferring(report)
+                        previous.data().isTransferring() || data.isTransferring()
                                 ? arrivedNanos
                                 : previous.since().transferNanos(),
                         report.acceptedTerm() == previousReport.acceptedTerm()
@@ -227,37 +208,16 @@ public record ReceivedReport(
                                 : arrivedNanos),
                 arrivedNanos,
                 probedNanos,
-                null,
-                false);
+                data);
     }
 
-    /**
-     * This report for a member that is below its high-water mark. Its history is incomplete, whatever its agent
-     * reports.
-     */
-    ReceivedReport belowMark(HighWaterMarks.Mark mark) {
-        return new ReceivedReport(
-                report.withIncompleteHistory(),
-                received,
-                applied,
-                purged,
-                since,
-                arrivedNanos,
-                probedNanos,
-                mark,
-                unverified);
-    }
-
-    /** This report for a member whose data this master cannot verify. */
-    ReceivedReport asUnverified() {
-        return new ReceivedReport(
-                report, received, applied, purged, since, arrivedNanos, probedNanos, missedMark, true);
+    ReceivedReport withData(DataState newData) {
+        return new ReceivedReport(report, received, applied, purged, since, arrivedNanos, probedNanos, newData);
     }
 
     /** True if a restart has reset the server's position, and its agent knows the previous one. */
     public boolean hasPriorPosition() {
-        return !report.historyComplete()
-                && !report.eligibility().prior().position().isEmpty();
+        return !data.isComplete() && !report.eligibility().prior().position().isEmpty();
     }
 
     /** The position to compare with other members' after a restart. */
@@ -271,12 +231,6 @@ public record ReceivedReport(
     public boolean isBehind(Position other) {
         return other.countAheadOf(comparablePosition())
                 > (hasPriorPosition() ? report.eligibility().prior().slack() : 0);
-    }
-
-    /** True if the member is missing transactions that it had applied, as after a restore from an older snapshot. */
-    public boolean lostAppliedTransactions() {
-        return missedMark != null
-                && (report.positionKind().resyncsAutomatically() || !received.covers(missedMark.applied()));
     }
 
     /**
@@ -383,12 +337,28 @@ public record ReceivedReport(
         return report.member().equals(group.primary())
                 && report.instance().equals(group.primaryInstance())
                 && report.writable()
-                && !report.rebuilding()
+                && data.isValid()
                 && report.requiredAcks() < group.requiredAcks();
     }
 
     /** True if the member's receiver and applier are both running. */
     public boolean isReplicating() {
         return report.receiving() && report.applying();
+    }
+
+    /**
+     * True if a newly started server reports from another address than the member's. The original may still be running out of the masters'
+     * reach, so sealing or fencing this server proves nothing.
+     */
+    public boolean mayBeClone(Group group) {
+        Member member = group.members().get(report.member());
+        return member != null
+                && report.data().unconfirmedStart()
+                && !report.address().equals(member.address());
+    }
+
+    /** True if this report of the primary comes from another process than the one that was made primary. */
+    public boolean wasRestarted(Group group) {
+        return !report.instance().equals(group.primaryInstance());
     }
 }

@@ -2,11 +2,15 @@ package org.haarbiter.master.core.rules;
 
 import java.util.List;
 import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.position.Position;
 import org.haarbiter.master.core.observed.EligibilityCheck;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.Phase;
+import org.haarbiter.master.core.state.Trigger;
+import org.jspecify.annotations.Nullable;
 
 /** Decides whether a member may be a failover candidate, regardless of its position. */
 final class CandidateFilter {
@@ -36,7 +40,7 @@ final class CandidateFilter {
                                 && EligibilityCheck.policyExclusion(
                                                 snapshot, snapshot.adopted().member(name))
                                         == null
-                                && !StalledPromotion.isStillStalled(snapshot, lastReport, sealing)
+                                && !isStillStalled(snapshot, lastReport, sealing)
                         : sealing.target().equals(name) && EligibilityCheck.unconfirmedAddress(snapshot, name) == null);
     }
 
@@ -51,5 +55,36 @@ final class CandidateFilter {
                             && EligibilityCheck.ineligibleReasonIgnoringPolicy(snapshot, member) == null;
                 })
                 .toList();
+    }
+
+    /**
+     * True if the member is the previous candidate and is still stalled. Selecting it again would cause an endless
+     * loop.
+     */
+    private static boolean isStillStalled(GroupSnapshot snapshot, ReceivedReport lastReport, Phase.Sealing sealing) {
+        Group group = snapshot.adopted();
+        return sealing.trigger() == Trigger.CANDIDATE_LOST
+                && lastReport.report().member().equals(group.primary())
+                && !lastReport.applied().covers(group.parsedMinPosition())
+                && readyAlternative(snapshot, lastReport) != null;
+    }
+
+    /** Another member that has applied everything that a primary needs; null if there is none. */
+    static @Nullable String readyAlternative(GroupSnapshot snapshot, ReceivedReport candidate) {
+        Group group = snapshot.adopted();
+        Position minPosition = group.parsedMinPosition();
+        for (Member member : group.members().values()) {
+            ReceivedReport lastReport = snapshot.reportOf(member.name());
+            if (lastReport != null
+                    && !member.name().equals(group.primary())
+                    && snapshot.isInState(ServerState.RUNNING, member.name())
+                    && EligibilityCheck.isElectable(snapshot, member)
+                    && lastReport.data().isValid()
+                    && lastReport.applied().covers(minPosition)
+                    && lastReport.applied().covers(group.committedPart(candidate.received()))) {
+                return member.name();
+            }
+        }
+        return null;
     }
 }

@@ -1,17 +1,21 @@
 package org.haarbiter.master.core.rules;
 
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
+import java.util.function.Predicate;
 import org.haarbiter.common.api.PolicyPatch;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.ServerVersion;
 import org.haarbiter.common.model.position.Position;
+import org.haarbiter.master.core.observed.EligibilityCheck;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.SitePolicy;
+import org.jspecify.annotations.Nullable;
 
 /** Ranks eligible candidates. Stateless. */
 public final class CandidateRanking {
@@ -183,5 +187,34 @@ public final class CandidateRanking {
 
     private static ServerVersion version(ReceivedReport lastReport) {
         return ServerVersion.of(lastReport.report().version());
+    }
+
+    /** The replica to promote in a switchover without a named candidate; null if none is eligible. */
+    public static @Nullable ReceivedReport bestReplica(GroupSnapshot snapshot) {
+        return bestReplica(snapshot, replica -> EligibilityCheck.policyExclusion(snapshot, replica) == null);
+    }
+
+    /** The best eligible replica that matches the filter, in any site; null if there is none. */
+    public static @Nullable ReceivedReport bestReplica(GroupSnapshot snapshot, Predicate<Member> filter) {
+        List<ReceivedReport> eligible = new ArrayList<>();
+        for (Member replica : snapshot.reachableReplicas()) {
+            ReceivedReport lastReport = snapshot.reports().get(replica.name());
+            if (lastReport != null
+                    && filter.test(replica)
+                    && EligibilityCheck.forbiddenReason(snapshot, replica) == null
+                    && !snapshot.adopted().policy().promotion().forbids(replica.name())
+                    && EligibilityCheck.promotionBlocker(snapshot, replica) == null
+                    && lastReport.isReplicating()) {
+                eligible.add(lastReport);
+            }
+        }
+        if (eligible.isEmpty()) {
+            return null;
+        }
+        // A switchover to a replica with more lag would probably be aborted.
+        ReceivedReport best = best(snapshot, eligible);
+        eligible.removeIf(replica -> !isPreferredTo(snapshot, replica, best)
+                || replica.report().lagMillis() > snapshot.timeouts().waits().drainTimeoutMillis());
+        return eligible.isEmpty() ? best : preferred(snapshot, eligible);
     }
 }

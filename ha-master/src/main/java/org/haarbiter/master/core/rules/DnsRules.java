@@ -23,8 +23,8 @@ final class DnsRules {
                             ? "every DNS server shows epoch " + group.epoch()
                             : "DNS still shows epoch " + group.dns().publishedEpoch());
         }
-        TreeMap<String, String> durations = new TreeMap<>();
-        durations.put("dns_micros", Long.toString(snapshot.timestamps().dnsMicros()));
+        TreeMap<String, Long> durations =
+                new TreeMap<>(Map.of("dns", snapshot.timestamps().dnsMicros()));
         return new Fire(
                 new DnsPublished(group.name(), group.epoch(), durations, snapshot.timestampMillis()),
                 "every DNS server shows epoch " + group.epoch());

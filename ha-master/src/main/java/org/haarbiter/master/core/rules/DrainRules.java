@@ -2,6 +2,7 @@ package org.haarbiter.master.core.rules;
 
 import java.util.ArrayList;
 import java.util.List;
+import org.haarbiter.common.model.Proof;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.observed.Timeouts;
@@ -58,7 +59,7 @@ final class DrainRules {
         if (ready.isEmpty()) {
             return new Skip(draining.candidate() + " has not received all transactions of " + group.primary() + " yet");
         }
-        if (TransitionRules.drainsToAllReplicas(snapshot, draining.candidate())) {
+        if (TransitionEffects.drainsToAllReplicas(snapshot, draining.candidate())) {
             for (Member replica : group.replicas()) {
                 ReceivedReport other = snapshot.reportOf(replica.name());
                 // Repointing a replica may discard what it has only received.
@@ -73,22 +74,28 @@ final class DrainRules {
         if (group.durability() == Durability.LOSSLESS && group.positionKind().streamed()) {
             // The last acknowledged writes may exist only in the stream.
             return snapshot.hasReadEndOfStream(best)
-                    ? CandidateSelector.select(
+                    ? SelectionEntry.select(
                             snapshot,
                             best,
                             best.received(),
                             List.of(),
-                            "it becomes writable once it has applied its stream to the end; " + group.primary()
-                                    + " is drained")
+                            ProofBuilder.complete(
+                                    snapshot,
+                                    Proof.Basis.END_OF_STREAM,
+                                    "it becomes writable once it has applied its stream to the end; " + group.primary()
+                                            + " is drained"))
                     : new Skip(draining.candidate() + " has not read the end position of its stream since "
                             + group.primary() + " was drained");
         }
-        return CandidateSelector.select(
+        return SelectionEntry.select(
                 snapshot,
                 best,
                 primary.received(),
                 List.of(),
-                "it has all transactions of the drained primary " + group.primary());
+                ProofBuilder.complete(
+                        snapshot,
+                        Proof.Basis.DRAINED,
+                        "it has all transactions of the drained primary " + group.primary()));
     }
 
     /** {@link Rule#ABORT_SWITCHOVER}. */

@@ -69,7 +69,7 @@ public final class EvacuationRules {
         if (blocker != null) {
             return new Move("", blocker);
         }
-        ReceivedReport best = CandidateSelector.bestReplica(
+        ReceivedReport best = CandidateRanking.bestReplica(
                 snapshot, member -> !member.site().equals(site) && !snapshot.isAvoided(member.site()));
         return best != null ? new Move(best.report().member(), "") : new Move("", noTargetReason(snapshot, site));
     }
@@ -86,9 +86,9 @@ public final class EvacuationRules {
             return new Move("", blocker);
         }
         ReceivedReport best =
-                CandidateSelector.bestReplica(snapshot, member -> member.name().equals(formerPrimary));
+                CandidateRanking.bestReplica(snapshot, member -> member.name().equals(formerPrimary));
         if (best == null) {
-            best = CandidateSelector.bestReplica(
+            best = CandidateRanking.bestReplica(
                     snapshot, member -> member.site().equals(site));
         }
         return best != null
@@ -159,7 +159,7 @@ public final class EvacuationRules {
         if (pause != null) {
             return "it is paused by " + pause.actor() + ": " + pause.reason();
         }
-        return SwitchoverInitiator.isPrimaryHealthy(snapshot, group) ? null : group.primary() + " is unhealthy";
+        return snapshot.isPrimaryHealthy() ? null : group.primary() + " is unhealthy";
     }
 
     private static String noTargetReason(GroupSnapshot snapshot, String site) {

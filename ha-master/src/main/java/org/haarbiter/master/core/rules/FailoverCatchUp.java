@@ -2,8 +2,8 @@ package org.haarbiter.master.core.rules;
 
 import java.util.List;
 import java.util.Map;
-import java.util.SortedSet;
 import java.util.TreeSet;
+import org.haarbiter.common.model.Proof;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.master.core.observed.EligibilityCheck;
@@ -38,7 +38,7 @@ final class FailoverCatchUp {
             Phase.Sealing sealing,
             List<ReceivedReport> sealed,
             List<ReceivedReport> proved,
-            String proof) {
+            Proof proof) {
         Group group = snapshot.adopted();
         if (group.positionKind().streamed() || timeoutMillis(snapshot) == 0) {
             return null;
@@ -80,7 +80,7 @@ final class FailoverCatchUp {
     static @Nullable Verdict check(
             GroupSnapshot snapshot, Phase.Sealing sealing, Phase.CatchUp catchUp, List<ReceivedReport> sealed) {
         Group group = snapshot.adopted();
-        List<ReceivedReport> proved = LosslessProof.mostAdvanced(snapshot, sealed).stream()
+        List<ReceivedReport> proved = PositionComparison.mostAdvanced(snapshot, sealed).stream()
                 .filter(replica -> hasPosition(snapshot, replica, catchUp))
                 .toList();
         ReceivedReport best = bestEligible(snapshot, sealing, proved);
@@ -88,7 +88,7 @@ final class FailoverCatchUp {
         if (restart != null) {
             return restart;
         }
-        boolean donorAvailable = OldPrimaryFenceCheck.sealedReport(snapshot, catchUp.donor()) != null;
+        boolean donorAvailable = snapshot.sealedReport(catchUp.donor()) != null;
         List<ReceivedReport> replicas = snapshot.reports().values().stream()
                 .filter(replica -> catchUp.replicas().contains(replica.report().member())
                         && group.members().containsKey(replica.report().member())
@@ -110,13 +110,14 @@ final class FailoverCatchUp {
                     : catchUp.replicas().contains(best.report().member())
                             ? "it caught up from " + catchUp.donor()
                             : "the catch-up of " + String.join(", ", catchUp.replicas()) + " was abandoned";
-            return CandidateSelector.select(snapshot, best, best.received(), sealed, catchUp.proof() + "; " + outcome);
+            return SelectionEntry.select(
+                    snapshot, best, best.received(), sealed, catchUp.proof().append("; " + outcome));
         }
         return awaited.isEmpty() || !donorAvailable
                 ? null
                 : new Block(
                         timeout + ", and no other member may be promoted automatically; the catch-up continues",
-                        Remedy.overridePolicy(snapshot, proved));
+                        RecoveryAdvice.overridePolicy(snapshot, proved));
     }
 
     /** The donor from which this member must replicate now; null if it must be sealed. */
@@ -143,29 +144,19 @@ final class FailoverCatchUp {
         return donorAvailable && !tooEarly ? group.members().get(catchUp.donor()) : null;
     }
 
-    /** Corrects which members are compatible with a candidate. One that was catching up may have more than it has reported. */
-    static void updateCompatible(Group group, Phase.CatchUp catchUp, Position candidate, SortedSet<String> compatible) {
-        if (candidate.covers(group.positionKind().parse(catchUp.position()))) {
-            compatible.addAll(catchUp.replicas());
-        } else {
-            compatible.removeAll(catchUp.replicas());
-        }
-    }
-
     private static boolean hasPosition(GroupSnapshot snapshot, ReceivedReport member, Phase.CatchUp catchUp) {
         return member.received().covers(snapshot.adopted().positionKind().parse(catchUp.position()))
-                && !LosslessProof.mayBeClone(snapshot, member);
+                && !member.mayBeClone(snapshot.adopted());
     }
 
     /** The old primary, if it is back with all of the donor's transactions. */
     private static @Nullable ReceivedReport oldPrimary(
             GroupSnapshot snapshot, Phase.Sealing sealing, Phase.CatchUp catchUp, List<ReceivedReport> sealed) {
-        ReceivedReport primary =
-                OldPrimaryFenceCheck.sealedReport(snapshot, snapshot.adopted().primary());
+        ReceivedReport primary = snapshot.sealedReport(snapshot.adopted().primary());
         return primary != null
                         && primary.isFenced(snapshot.adopted().epoch())
                         && hasPosition(snapshot, primary, catchUp)
-                        && LosslessProof.coversAll(snapshot, primary.received(), sealed)
+                        && PositionComparison.coversAll(snapshot, primary.received(), sealed)
                         && CandidateFilter.isEligibleAgain(snapshot, primary, sealing)
                 ? primary
                 : null;

@@ -1,12 +1,12 @@
 package org.haarbiter.master.core.rules;
 
 import java.util.List;
+import org.haarbiter.common.model.Proof;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.master.core.observed.EligibilityCheck;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.HighWaterMarks;
 import org.haarbiter.master.core.observed.ReceivedReport;
-import org.haarbiter.master.core.observed.Timeouts;
 import org.haarbiter.master.core.rules.Verdict.Block;
 import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Group;
@@ -22,44 +22,42 @@ import org.jspecify.annotations.Nullable;
  */
 final class FullRestartRecovery {
 
-    /** Servers that were restarted together are expected to return within this time of each other. */
-    static final long RESTART_WINDOW_NANOS = Timeouts.nanos(10_000);
-
     /** The verdict on a full restart; null if this is not one, or the available information does not decide it. */
     static @Nullable Verdict check(GroupSnapshot snapshot, Phase.Sealing sealing, List<ReceivedReport> sealed) {
         Group group = snapshot.adopted();
-        ReceivedReport oldPrimary = OldPrimaryFenceCheck.sealedReport(snapshot, group.primary());
+        ReceivedReport oldPrimary = snapshot.sealedReport(group.primary());
         if (!group.positionKind().resyncsAutomatically()
                 || sealing.acceptDataLoss()
                 || oldPrimary == null
-                || oldPrimary.report().historyComplete()
+                || oldPrimary.data().isComplete()
                 || sealed.stream().anyMatch(replica -> supersedes(snapshot, replica, oldPrimary))) {
             return null;
         }
         boolean allSealed = sealed.size() == group.replicas().size();
         long lostMillis = oldPrimary.report().eligibility().lostMillis();
-        if (wasRolledBack(oldPrimary, sealed)) {
+        if (PositionComparison.wasRolledBack(oldPrimary, sealed)) {
             return afterRollback(snapshot, sealing, oldPrimary, sealed);
         }
         if (lostMillis >= 0
                 && isWithinLimit(group.policy(), lostMillis)
                 && CandidateFilter.isEligibleAgain(snapshot, oldPrimary, sealing)) {
-            if (LosslessProof.awaitsComparison(snapshot, oldPrimary)) {
+            if (RestoreCheck.awaitsComparison(snapshot, oldPrimary)) {
                 return new Block(
                         "replicas would be overwritten with the data of " + group.primary()
-                                + CandidateSelector.describeRestores(snapshot, sealed),
-                        Remedy.manualRecovery(snapshot));
+                                + LosslessProof.describeRestores(snapshot, sealed),
+                        RecoveryAdvice.manualRecovery(snapshot));
             }
-            return lostMillis == 0 || allSealed || snapshot.phaseNanos() >= RESTART_WINDOW_NANOS
-                    ? CandidateSelector.select(
+            return lostMillis == 0 || allSealed || snapshot.phaseNanos() >= RestoreCheck.RESTART_WINDOW_NANOS
+                    ? SelectionEntry.select(
                             snapshot,
                             oldPrimary,
                             oldPrimary.received(),
                             sealed,
-                            "it was restarted and " + describeLoss(lostMillis))
+                            ProofBuilder.restarted(
+                                    snapshot, lostMillis, "it was restarted and " + describeLoss(lostMillis)))
                     : new Block(group.primary() + " was restarted and " + describeLoss(lostMillis)
                             + ": waiting another "
-                            + (RESTART_WINDOW_NANOS - snapshot.phaseNanos()) / 1_000_000
+                            + (RestoreCheck.RESTART_WINDOW_NANOS - snapshot.phaseNanos()) / 1_000_000
                             + " ms for its replicas to return with newer data");
         }
         if (!allSealed) {
@@ -76,29 +74,33 @@ final class FullRestartRecovery {
             if (memberWithData != null) {
                 return new Block(
                         group.primary() + " and all its replicas are empty, but " + memberWithData + " may have data",
-                        Remedy.manualRecovery(snapshot));
+                        RecoveryAdvice.manualRecovery(snapshot));
             }
             if (nonEmpty.isEmpty() && CandidateFilter.isEligibleAgain(snapshot, oldPrimary, sealing)) {
-                return CandidateSelector.select(
+                return SelectionEntry.select(
                         snapshot,
                         oldPrimary,
                         oldPrimary.received(),
                         sealed,
-                        "all servers of the group were restarted and are empty, so nothing is left to lose");
+                        ProofBuilder.unbounded(
+                                snapshot,
+                                Proof.Basis.LEAST_LOSS,
+                                "all servers of the group were restarted and are empty, so nothing is left to lose"));
             }
             if (!eligible.isEmpty()) {
-                ReceivedReport best = CandidateRanking.best(snapshot, withLeastLoss(snapshot, eligible));
+                ReceivedReport best =
+                        CandidateRanking.best(snapshot, PositionComparison.withLeastLoss(snapshot, eligible));
                 if (!CandidateFilter.isEligible(snapshot, best, sealing)) {
-                    return CandidateSelector.blockedByPolicy(snapshot, sealing, List.of(best));
+                    return RecoveryAdvice.blockedByPolicy(snapshot, sealing, List.of(best));
                 }
-                List<ReceivedReport> newest = withLeastLoss(snapshot, nonEmpty);
+                List<ReceivedReport> newest = PositionComparison.withLeastLoss(snapshot, nonEmpty);
                 if (newest.stream().noneMatch(eligible::contains)) {
                     String name = newest.get(0).report().member();
                     return new Block(
                             name + " has newer data than " + best.report().member()
                                     + ", but cannot be promoted automatically: "
                                     + EligibilityCheck.ineligibleReason(snapshot, group.member(name)),
-                            Remedy.manualRecovery(snapshot));
+                            RecoveryAdvice.manualRecovery(snapshot));
                 }
                 ReceivedReport survivor = survivorPossiblyAhead(snapshot, best, eligible);
                 if (survivor != null) {
@@ -106,7 +108,7 @@ final class FullRestartRecovery {
                             group.primary() + " restarted with no data, and it is unknown whether "
                                     + best.report().member() + ", which was restarted, has all data of "
                                     + survivor.report().member(),
-                            Remedy.manualRecovery(snapshot));
+                            RecoveryAdvice.manualRecovery(snapshot));
                 }
                 ReceivedReport ahead = aheadOfLaggingCandidate(snapshot, best, nonEmpty);
                 if (ahead != null) {
@@ -121,14 +123,19 @@ final class FullRestartRecovery {
                                     "promote " + group.name() + " "
                                             + ahead.report().member() + " --accept-data-loss"));
                 }
-                return CandidateSelector.select(
+                return SelectionEntry.select(
                         snapshot,
                         best,
                         best.received(),
                         sealed,
-                        group.primary() + " restarted with no data, and "
-                                + best.report().member() + " has the newest data that survived the restarts; it "
-                                + describeLoss(best.report().eligibility().lostMillis()));
+                        ProofBuilder.unbounded(
+                                snapshot,
+                                Proof.Basis.LEAST_LOSS,
+                                group.primary() + " restarted with no data, and "
+                                        + best.report().member()
+                                        + " has the newest data that survived the restarts; it "
+                                        + describeLoss(
+                                                best.report().eligibility().lostMillis())));
             }
         }
         return lostMillis > 0
@@ -141,52 +148,26 @@ final class FullRestartRecovery {
                 : null;
     }
 
-    /** True if the restarted primary has less than its append-only file should have kept, so that its own estimate of the loss is wrong. */
-    private static boolean wasRolledBack(ReceivedReport oldPrimary, List<ReceivedReport> sealed) {
-        return (oldPrimary.lostAppliedTransactions()
-                        && (oldPrimary.hasPriorPosition()
-                                || oldPrimary.report().eligibility().lostMillis() >= 0))
-                || isBehindAnother(oldPrimary, sealed);
-    }
-
-    /**
-     * True if another member is ahead of this restarted one. Members with unrelated histories count only if none is
-     * related, because it is then unknown which side is outdated.
-     */
-    private static boolean isBehindAnother(ReceivedReport member, List<ReceivedReport> all) {
-        if (!member.hasPriorPosition()) {
-            return false;
-        }
-        List<Position> others = all.stream()
-                .filter(other -> !other.report().member().equals(member.report().member()))
-                .map(ReceivedReport::comparablePosition)
-                .filter(position -> position.transactions() > 1)
-                .toList();
-        List<Position> related = others.stream()
-                .filter(position -> LosslessProof.shareHistory(member.comparablePosition(), position))
-                .toList();
-        return (related.isEmpty() ? others : related).stream().anyMatch(member::isBehind);
-    }
-
     /** Selects a replica that has the data that a restored primary had before, once all replicas can be compared. */
     private static Verdict afterRollback(
             GroupSnapshot snapshot, Phase.Sealing sealing, ReceivedReport oldPrimary, List<ReceivedReport> sealed) {
         Group group = snapshot.adopted();
         String message = group.primary() + " restarted with older data, as after a restore from a snapshot";
         if (sealed.size() < group.replicas().size()) {
-            return new Block(message + ": waiting until all its replicas are sealed", Remedy.manualRecovery(snapshot));
+            return new Block(
+                    message + ": waiting until all its replicas are sealed", RecoveryAdvice.manualRecovery(snapshot));
         }
-        HighWaterMarks.Mark mark = oldPrimary.missedMark();
+        HighWaterMarks.Mark mark = oldPrimary.data().missedMark();
         boolean bounded = group.durability() == Durability.BOUNDED;
         Position needed = mark != null && bounded ? mark.received() : oldPrimary.comparablePosition();
         List<ReceivedReport> upToDate = sealed.stream()
                 .filter(lastReport -> CandidateFilter.isEligible(snapshot, lastReport, sealing)
                         && !lastReport.report().eligibility().empty()
-                        && !lastReport.lostAppliedTransactions()
+                        && !lastReport.data().lostAppliedTransactions()
                         && !lastReport.isBehind(needed)
                         && (oldPrimary.report().eligibility().prior().rolledBack()
                                 || lastReport.comparablePosition().covers(oldPrimary.comparablePosition()))
-                        && (!bounded || isWithinLimit(group.policy(), lostMillis(lastReport)))
+                        && (!bounded || isWithinLimit(group.policy(), PositionComparison.lostMillis(lastReport)))
                         && sealed.stream()
                                 .allMatch(other -> other.comparablePosition().transactions() <= 1
                                         || !lastReport.isBehind(other.comparablePosition())))
@@ -194,29 +175,32 @@ final class FullRestartRecovery {
         if (upToDate.isEmpty()) {
             return new Block(
                     message + ", and no eligible replica is known to have the newest data",
-                    Remedy.manualRecovery(snapshot));
+                    RecoveryAdvice.manualRecovery(snapshot));
         }
-        ReceivedReport best = CandidateRanking.best(snapshot, withLeastLoss(snapshot, upToDate));
-        return CandidateSelector.select(
+        ReceivedReport best = CandidateRanking.best(snapshot, PositionComparison.withLeastLoss(snapshot, upToDate));
+        return SelectionEntry.select(
                 snapshot,
                 best,
                 best.received(),
                 sealed,
-                message + ", and " + best.report().member() + " has the newest data");
+                ProofBuilder.unbounded(
+                        snapshot,
+                        Proof.Basis.LEAST_LOSS,
+                        message + ", and " + best.report().member() + " has the newest data"));
     }
 
     /** A member, in sync or not, that may have data, or a removed member that may; null if there is none. */
     private static @Nullable String memberThatMayHaveData(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
         for (String member : group.members().keySet()) {
-            ReceivedReport lastReport = OldPrimaryFenceCheck.sealedReport(snapshot, member);
+            ReceivedReport lastReport = snapshot.sealedReport(member);
             if (lastReport == null || !lastReport.report().eligibility().empty()) {
                 return member;
             }
         }
         for (String removed : group.history().membership().removed()) {
             ReceivedReport lastReport = snapshot.reportOf(removed);
-            boolean mayReturn = lastReport == null && snapshot.phaseNanos() < RESTART_WINDOW_NANOS;
+            boolean mayReturn = lastReport == null && snapshot.phaseNanos() < RestoreCheck.RESTART_WINDOW_NANOS;
             if (mayReturn
                     || (lastReport != null && !lastReport.report().eligibility().empty())) {
                 return removed + ", which was removed,";
@@ -236,7 +220,7 @@ final class FullRestartRecovery {
             return null;
         }
         return eligible.stream()
-                .filter(other -> other.report().historyComplete()
+                .filter(other -> other.data().isComplete()
                         && other.report().eligibility().lostMillis() < 0)
                 .filter(other -> !restarted.received().covers(other.received()))
                 .findFirst()
@@ -250,7 +234,7 @@ final class FullRestartRecovery {
      */
     private static @Nullable ReceivedReport aheadOfLaggingCandidate(
             GroupSnapshot snapshot, ReceivedReport candidate, List<ReceivedReport> replicas) {
-        if (!candidate.report().historyComplete() || keptRunning(snapshot, candidate)) {
+        if (!candidate.data().isComplete() || keptRunning(snapshot, candidate)) {
             return null;
         }
         return replicas.stream()
@@ -277,7 +261,7 @@ final class FullRestartRecovery {
 
     /** True if the candidate has everything that it ever acknowledged, and is within the policy's lag limits. */
     private static boolean keptRunning(GroupSnapshot snapshot, ReceivedReport candidate) {
-        return candidate.report().historyComplete()
+        return candidate.data().isComplete()
                 && (snapshot.adopted().durability() != Durability.BOUNDED
                         || snapshot.lagLimitViolation(candidate) == null);
     }
@@ -294,41 +278,5 @@ final class FullRestartRecovery {
                 : lostMillis < 0
                         ? "may be missing the latest writes"
                         : "may be missing the last " + lostMillis + " ms of writes";
-    }
-
-    /**
-     * The members with the least data loss, according to their agents and the other members' positions; never empty.
-     */
-    static List<ReceivedReport> withLeastLoss(GroupSnapshot snapshot, List<ReceivedReport> eligible) {
-        // A restored member's estimate of its loss is unreliable.
-        List<ReceivedReport> upToDate = eligible.stream()
-                .filter(lastReport -> !wasRolledBack(lastReport, eligible))
-                .toList();
-        List<ReceivedReport> intact = eligible.stream()
-                .filter(lastReport -> !lastReport.lostAppliedTransactions())
-                .toList();
-        List<ReceivedReport> pool = !upToDate.isEmpty() ? upToDate : !intact.isEmpty() ? intact : eligible;
-        long minLoss =
-                pool.stream().mapToLong(FullRestartRecovery::lostMillis).min().orElseThrow();
-        List<ReceivedReport> tied = pool.stream()
-                .filter(lastReport -> lostMillis(lastReport) == minLoss)
-                .toList();
-        // Among members with unknown loss, one that is still on the group's history has kept running. Prefer the latest
-        // part of that history.
-        List<ReceivedReport> onCurrentHistory = LosslessProof.onCurrentHistory(snapshot, tied);
-        Position newest = snapshot.positions().newest();
-        List<ReceivedReport> latest = newest == null
-                ? List.of()
-                : onCurrentHistory.stream()
-                        .filter(lastReport -> LosslessProof.shareHistory(newest, lastReport.received()))
-                        .toList();
-        return latest.isEmpty() ? onCurrentHistory : latest;
-    }
-
-    private static long lostMillis(ReceivedReport lastReport) {
-        long lossMillis = lastReport.report().historyComplete()
-                ? 0
-                : lastReport.report().eligibility().lostMillis();
-        return lossMillis < 0 ? Long.MAX_VALUE : lossMillis;
     }
 }

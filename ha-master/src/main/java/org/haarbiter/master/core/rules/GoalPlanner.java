@@ -100,8 +100,8 @@ public final class GoalPlanner {
                 || (group.positionKind().gtidBased()
                         && group.minPosition().isEmpty()
                         && primary.report().state() == ServerState.RUNNING
-                        && !primary.report().rebuilding()
-                        && !primary.lostAppliedTransactions());
+                        && primary.data().isValid()
+                        && !primary.data().lostAppliedTransactions());
         return known ? position : null;
     }
 
@@ -116,7 +116,7 @@ public final class GoalPlanner {
                     && !group.positionKind().streamed()
                     && !group.isOutOfService(member.name())
                     && other.report().state() == ServerState.RUNNING
-                    && !other.report().rebuilding()
+                    && other.data().isValid()
                     // Replicas still use the old address of a primary, so its failure must be detected.
                     && (member.name().equals(group.primary()) || !other.hasMovedFrom(member))
                     && lastReport.arrivedNanos() - other.arrivedNanos()
@@ -140,7 +140,7 @@ public final class GoalPlanner {
         if (group.positionKind().electsPrimary()) {
             if (!group.positionKind().usesLeases()
                     || !lastReport.report().member().equals(group.primary())) {
-                return ShardRules.goal(group, lastReport, reports, term, timeouts);
+                return ShardGoalPlanner.goal(group, lastReport, reports, term, timeouts);
             }
             return group.phase().isSelectingCandidate()
                     ? fencedGoal(term, group, "it is being replaced")
@@ -511,8 +511,7 @@ public final class GoalPlanner {
                     && lastReport.report().state() == ServerState.RUNNING
                     && lastReport.isReplicating()
                     && !lastReport.hasMovedFrom(replica)
-                    && !lastReport.unverified()
-                    && !lastReport.lostAppliedTransactions()) {
+                    && lastReport.data().mayBeDonor()) {
                 donors.add(replica);
             }
         }
@@ -520,7 +519,7 @@ public final class GoalPlanner {
         if (primary != null
                 && primary.report().state() == ServerState.RUNNING
                 && !primary.hasMovedFrom(group.primaryMember())
-                && !primary.lostAppliedTransactions()
+                && primary.data().mayBeDonor()
                 && primary.report().writableEpoch() == group.epoch()) {
             donors.add(group.primaryMember());
         }
@@ -579,7 +578,7 @@ public final class GoalPlanner {
             return goal;
         }
         // Without a lossless proof the tail may be acknowledged, even if a power loss has left it only prepared.
-        if (group.history().writerHistory().unproved().contains(memberName)
+        if (!group.history().writerHistory().divergenceOf(memberName).proved()
                 || group.isOutOfService(memberName)
                 || state.pauseOf(group) != null
                 || state.site(group.member(memberName).site()).pause() != null) {
@@ -590,8 +589,8 @@ public final class GoalPlanner {
         ReceivedReport primary = reports.get(group.primary());
         return primary != null
                         && primary.report().writableEpoch() == group.epoch()
-                        && !primary.report().rebuilding()
-                        && !primary.lostAppliedTransactions()
+                        && primary.data().isValid()
+                        && !primary.data().lostAppliedTransactions()
                 ? goal.withPrimaryPosition(knownPosition(group, primary))
                 : goal;
     }

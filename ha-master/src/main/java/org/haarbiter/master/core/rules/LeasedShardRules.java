@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The elections of a Redis Cluster shard with leases. The old primary is fenced before any election, and the new one gets its lease once it
- * is logged. {@link ShardRules} has the steps that all shards share. Stateless.
+ * is logged. {@link ShardElections} has the steps that all shards share. Stateless.
  */
 final class LeasedShardRules {
     private LeasedShardRules() {}
@@ -60,7 +60,7 @@ final class LeasedShardRules {
     }
 
     private static Verdict checkSwitchover(GroupSnapshot snapshot) {
-        Verdict end = ShardRules.endOfSwitchover(snapshot);
+        Verdict end = ShardElections.endOfSwitchover(snapshot);
         if (end != null) {
             return end;
         }
@@ -71,7 +71,7 @@ final class LeasedShardRules {
                 : startElection(RedisClusterSnapshot.of(snapshot), candidate, TargetRole.ELECT, "");
         // A fenced primary must not wait indefinitely.
         return verdict instanceof Block block && snapshot.phaseNanos() >= Timeouts.nanos(ELECTION_TIMEOUT_MILLIS)
-                ? ShardRules.abort(snapshot, block.reason())
+                ? ShardElections.abort(snapshot, block.reason())
                 : verdict;
     }
 
@@ -79,12 +79,12 @@ final class LeasedShardRules {
         String unfenced = fenceBlocker(snapshot);
         return unfenced != null
                 ? new Block(unfenced)
-                : ShardRules.selectCandidate(snapshot, sealing, candidate -> replacePrimary(snapshot, candidate));
+                : ShardElections.selectCandidate(snapshot, sealing, candidate -> replacePrimary(snapshot, candidate));
     }
 
     private static Verdict replacePrimary(GroupSnapshot snapshot, String candidate) {
         RedisClusterSnapshot cluster = RedisClusterSnapshot.of(snapshot);
-        String noMajority = cluster.majorityBlocker(ShardRules::isPrimaryNotRunning);
+        String noMajority = cluster.majorityBlocker(ShardElections::isPrimaryNotRunning);
         return noMajority != null
                 ? startTakeover(cluster, candidate, noMajority)
                 : startElection(
@@ -103,7 +103,7 @@ final class LeasedShardRules {
         if (lastReport == null || !snapshot.isInState(ServerState.RUNNING, candidate)) {
             return new Block(
                     "the outcome of the election is unknown until candidate " + candidate + " reports again",
-                    ShardRules.takeover(snapshot));
+                    ShardElections.takeover(snapshot));
         }
         if (snapshot.phaseNanos() < Timeouts.nanos(ELECTION_TIMEOUT_MILLIS)) {
             return new Block("waiting for Redis Cluster to promote " + candidate);
@@ -112,7 +112,7 @@ final class LeasedShardRules {
         String cause = "Redis Cluster has not promoted " + candidate + " within " + ELECTION_TIMEOUT_MILLIS + " ms";
         String blocker = escalationBlocker(snapshot, electing, lastReport);
         if (blocker != null || electing.role() == TargetRole.TAKE_OVER) {
-            return new Block(blocker == null ? cause : cause + ", and " + blocker, ShardRules.takeover(snapshot));
+            return new Block(blocker == null ? cause : cause + ", and " + blocker, ShardElections.takeover(snapshot));
         }
         RedisClusterSnapshot cluster = RedisClusterSnapshot.of(snapshot);
         Verdict takeover = startTakeover(cluster, candidate, cause);
@@ -130,7 +130,7 @@ final class LeasedShardRules {
             return "it cannot be promoted: " + blockers.get(0).text();
         }
         for (ReceivedReport other : snapshot.reports().values()) {
-            if (ShardRules.isReplicaOfPrimary(snapshot, other)
+            if (ShardElections.isReplicaOfPrimary(snapshot, other)
                     && !candidate.received().covers(other.received())) {
                 return "it is missing writes of " + other.report().member();
             }
@@ -150,7 +150,7 @@ final class LeasedShardRules {
                 ? candidate + " has not reported its view of the cluster"
                 : cluster.takeoverBlocker(status);
         return blocker != null
-                ? new Block(cause + "; no automatic takeover: " + blocker, ShardRules.takeover(cluster.own()))
+                ? new Block(cause + "; no automatic takeover: " + blocker, ShardElections.takeover(cluster.own()))
                 : startElection(
                         cluster,
                         candidate,
@@ -158,14 +158,14 @@ final class LeasedShardRules {
                         ": " + cause + ", and every unreachable primary is fenced");
     }
 
-    /** Like {@link ShardRules#startElection}, but only if the election cannot reuse an epoch. */
+    /** Like {@link ShardElections#startElection}, but only if the election cannot reuse an epoch. */
     private static Verdict startElection(
             RedisClusterSnapshot cluster, String candidate, TargetRole role, String details) {
         GroupSnapshot snapshot = cluster.own();
         String blocker =
                 cluster.epochBlocker(candidate, Objects.requireNonNull(statusOf(snapshot.reportOf(candidate))));
         return blocker != null
-                ? new Block("no election yet: " + blocker, ShardRules.takeover(snapshot))
-                : ShardRules.startElection(snapshot, candidate, role, details);
+                ? new Block("no election yet: " + blocker, ShardElections.takeover(snapshot))
+                : ShardElections.startElection(snapshot, candidate, role, details);
     }
 }

@@ -49,12 +49,13 @@ public final class LogRecovery {
                         + group.epoch() + " with primary " + group.primary()
                         + ", but is missing the decisions known to "
                         + unknown.entrySet().stream()
-                                .map(entry -> entry.getKey() + " (" + describe(entry.getValue()) + ")")
+                                .map(entry ->
+                                        entry.getKey() + " (" + entry.getValue().describe() + ")")
                                 .collect(Collectors.joining(", "));
         if (newest.releasedEpoch() > 0) {
             return new Block(
                     message,
-                    Remedy.manualAdoption(snapshot, "", "To manage it again, if no other member has newer data")
+                    RecoveryAdvice.manualAdoption(snapshot, "", "To manage it again, if no other member has newer data")
                             .precededBy("To leave the group released, stop its agents and run 'hactl group forget "
                                     + group.name() + " --reason ...'."));
         }
@@ -75,7 +76,7 @@ public final class LogRecovery {
         String proofGap =
                 primary == null ? "no running member is known to be the primary" : proofGap(snapshot, primary, newest);
         if (primary != null && proofGap == null) {
-            return AdoptionRule.adopt(snapshot, primary, false, Rule.LOG_OUTDATED.actor(), message);
+            return AdoptionCheck.adopt(snapshot, primary, false, "rule LOG_OUTDATED", message);
         }
         Remedy promote = snapshot.isInState(ServerState.RUNNING, newest.primary())
                 ? Remedy.run(
@@ -93,7 +94,7 @@ public final class LogRecovery {
         List<String> missing = group.members().keySet().stream()
                 .filter(member -> !stamps.containsKey(member))
                 .toList();
-        Remedy promote = Remedy.manualAdoption(snapshot, "", "If no other member has newer data");
+        Remedy promote = RecoveryAdvice.manualAdoption(snapshot, "", "If no other member has newer data");
         if (snapshot.epochs().hasUnmanagedRoles(group)) {
             return new Block(
                     group.primary() + " was demoted without the masters, or another member is writable;"
@@ -106,20 +107,12 @@ public final class LogRecovery {
                 promote.precededBy("Start the agents of " + String.join(", ", missing) + "."));
     }
 
-    static String describe(EpochStamp stamp) {
-        if (stamp.releasedEpoch() > 0) {
-            return "'hactl release' at epoch " + stamp.releasedEpoch();
-        }
-        return "epoch " + stamp.epoch()
-                + (stamp.primary().isEmpty() ? ", during a switch" : ", primary " + stamp.primary());
-    }
-
     /** Why it is not proved that the primary of the newest unknown stamp has all data and is the only writer; null if it is. */
     private static @Nullable String proofGap(GroupSnapshot snapshot, ReceivedReport primary, EpochStamp newest) {
         Group group = snapshot.adopted();
         EpochReports epochs = snapshot.epochs();
         String name = newest.primary();
-        if (!snapshot.isInState(ServerState.RUNNING, name) || primary.report().rebuilding()) {
+        if (!snapshot.isInState(ServerState.RUNNING, name) || !primary.data().isValid()) {
             return name + " is not running with complete data";
         }
         TreeSet<String> others = new TreeSet<>(group.members().keySet());
@@ -131,7 +124,7 @@ public final class LogRecovery {
             if (stamp.epoch() >= newest.epoch()
                     && !stamp.primary().isEmpty()
                     && !stamp.primary().equals(name)) {
-                return "the histories have diverged: " + other + " knows " + describe(stamp);
+                return "the histories have diverged: " + other + " knows " + stamp.describe();
             }
             ReceivedReport lastReport = snapshot.reportOf(other);
             if (lastReport != null
@@ -153,7 +146,7 @@ public final class LogRecovery {
         if (primary.report().writableEpoch() == newest.epoch() && (leasedByPeers || epochs.enoughReported(group))) {
             return otherWriter(snapshot, primary);
         }
-        if (!primary.report().historyComplete()) {
+        if (!primary.data().isComplete()) {
             return name + " was restarted and may have lost acknowledged writes";
         }
         if (!primary.applied().covers(primary.received()) && !primary.report().writable()) {

@@ -2,6 +2,7 @@ package org.haarbiter.master.core.rules;
 
 import java.util.ArrayList;
 import java.util.List;
+import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.HighWaterMarks;
@@ -12,7 +13,14 @@ import org.haarbiter.master.core.state.MembershipStatus;
 import org.haarbiter.master.core.state.Phase;
 import org.jspecify.annotations.Nullable;
 
-/** Finds the members that have every acknowledged write, and explains when that cannot be proved. */
+/**
+ * Finds the members that have every acknowledged write, and explains when that cannot be proved.
+ *
+ * <p><b>The invariant:</b> every acknowledged write is on W of the R in-sync replicas, or within the logged minimum position, where W is
+ * the logged number of required acks. So among any R - W + 1 sealed replicas, the most advanced one has every acknowledged write if it has
+ * the minimum position, and the old primary can no longer collect its acks. Every entry that changes R, W or the primary must keep it.
+ * {@code integration-tests/models/lossless.m} checks that exhaustively; the proof is its rule {@code SEAL_QUORUM}.
+ */
 final class LosslessProof {
     private LosslessProof() {}
 
@@ -58,66 +66,10 @@ final class LosslessProof {
 
     static long countComplete(GroupSnapshot snapshot, List<ReceivedReport> sealed) {
         return sealed.stream()
-                .filter(r ->
-                        r.report().historyComplete() && !mayBeRestored(snapshot, r, sealed) && !mayBeClone(snapshot, r))
+                .filter(r -> r.data().isComplete()
+                        && !RestoreCheck.mayBeRestored(snapshot, r, sealed)
+                        && !r.mayBeClone(snapshot.adopted()))
                 .count();
-    }
-
-    /**
-     * True if only the member's own report shows that its restart was not a restore. That is harmless if it, or a
-     * sealed replica, has everything that the primary was last known to have.
-     */
-    static boolean mayBeRestored(GroupSnapshot snapshot, ReceivedReport lastReport, List<ReceivedReport> sealed) {
-        if (!lastReport.unverified()) {
-            return false;
-        }
-        Position lastPosition = lastPrimaryPosition(snapshot);
-        return lastPosition == null
-                || (lastReport.isBehind(lastPosition)
-                        && sealed.stream().noneMatch(other -> other.received().covers(lastPosition)));
-    }
-
-    /**
-     * True if a newly started server reports from another address than the member's. The original may still be running out of the masters'
-     * reach, so sealing or fencing this server proves nothing.
-     */
-    static boolean mayBeClone(GroupSnapshot snapshot, ReceivedReport lastReport) {
-        Member member = snapshot.adopted().members().get(lastReport.report().member());
-        return member != null
-                && lastReport.report().data().unconfirmedStart()
-                && !lastReport.report().address().equals(member.address());
-    }
-
-    private static @Nullable Position lastPrimaryPosition(GroupSnapshot snapshot) {
-        Group group = snapshot.adopted();
-        ReceivedReport primary = snapshot.reportOf(group.primary());
-        Position lastPosition = primary == null
-                        || wasRestarted(group, primary)
-                        || primary.received().isEmpty()
-                        || primary.missedMark() != null
-                ? snapshot.positions().newest()
-                : primary.received();
-        return lastPosition == null ? null : group.committedPart(lastPosition);
-    }
-
-    /**
-     * True if a member that may have been restored must wait until it can be compared with the other replicas. After
-     * {@link FullRestartRecovery#RESTART_WINDOW_NANOS} one other member is enough. Applies to groups whose commits do
-     * not wait for replicas.
-     */
-    static boolean awaitsComparison(GroupSnapshot snapshot, ReceivedReport lastReport) {
-        if (!mayBeRestored(snapshot, lastReport, List.of())) {
-            return false;
-        }
-        Group group = snapshot.adopted();
-        List<String> returned = group.members().keySet().stream()
-                .filter(member -> !member.equals(lastReport.report().member())
-                        && OldPrimaryFenceCheck.sealedReport(snapshot, member) != null)
-                .toList();
-        boolean allReplicas = group.replicas().stream()
-                .map(Member::name)
-                .allMatch(name -> name.equals(lastReport.report().member()) || returned.contains(name));
-        return !allReplicas && (returned.isEmpty() || snapshot.phaseNanos() < FullRestartRecovery.RESTART_WINDOW_NANOS);
     }
 
     /**
@@ -125,35 +77,20 @@ final class LosslessProof {
      * a snapshot, which neither its agent nor a restarted master can detect. So if commits waited for replicas, these must prove it.
      */
     private static boolean trustsOwnHistory(GroupSnapshot snapshot, ReceivedReport primary) {
-        boolean needsOthers = needsReplicasProof(snapshot.adopted(), primary) || awaitsComparison(snapshot, primary);
-        return primary.report().historyComplete() && !needsOthers && !mayBeClone(snapshot, primary);
+        boolean needsOthers =
+                needsReplicasProof(snapshot.adopted(), primary) || RestoreCheck.awaitsComparison(snapshot, primary);
+        return primary.data().isComplete() && !needsOthers && !primary.mayBeClone(snapshot.adopted());
     }
 
     static boolean needsReplicasProof(Group group, ReceivedReport primary) {
-        return group.isLosslessByAcks() && group.commitsWait() && wasRestarted(group, primary);
-    }
-
-    static boolean wasRestarted(Group group, ReceivedReport primary) {
-        return !primary.report().instance().equals(group.primaryInstance());
-    }
-
-    /** True if the member has or may have lost transactions that it had applied, and a member that may still have them has not reported. */
-    static boolean isUnconfirmedAfterLoss(GroupSnapshot snapshot, ReceivedReport lastReport) {
-        if (awaitsComparison(snapshot, lastReport)) {
-            return true;
-        }
-        return lastReport.lostAppliedTransactions()
-                && !snapshot.adopted().members().keySet().stream().allMatch(member -> {
-                    ReceivedReport other = OldPrimaryFenceCheck.sealedReport(snapshot, member);
-                    return other != null && coversAll(snapshot, lastReport.received(), List.of(other));
-                });
+        return group.isLosslessByAcks() && group.commitsWait() && primary.wasRestarted(group);
     }
 
     /** True if the position has the acknowledged writes that members were seen to apply and have lost since. */
     private static boolean coversLostWrites(Group group, Position position, List<ReceivedReport> all) {
         for (ReceivedReport lastReport : all) {
             String name = lastReport.report().member();
-            HighWaterMarks.Mark mark = lastReport.missedMark();
+            HighWaterMarks.Mark mark = lastReport.data().missedMark();
             // Crash recovery may remove a primary's unacknowledged commits. The replicas' marks cover the acknowledged
             // ones.
             boolean relevant = name.equals(group.primary())
@@ -178,7 +115,7 @@ final class LosslessProof {
                         && primary.isFenced(group.epoch())
                         && (trustsOwnHistory(snapshot, primary)
                                 || (group.isLosslessByAcks() && proofGap(snapshot, sealed) == null))
-                        && coversAll(snapshot, primary.received(), sealed)
+                        && PositionComparison.coversAll(snapshot, primary.received(), sealed)
                         && primary.received().covers(group.parsedMinPosition())
                 ? primary
                 : null;
@@ -201,13 +138,13 @@ final class LosslessProof {
             if (lastReport == null
                     || member.name().equals(group.primary())
                     || member.status() == MembershipStatus.IN_SYNC
-                    || lastReport.report().rebuilding()
+                    || !lastReport.data().isValid()
                     || lastReport.hasReusedGtids(group)
                     || !lastReport.isFenced(group.epoch())
                     || lastReport.report().sealedEpoch() != group.epoch()
-                    || !(lastReport.report().historyComplete() || positionsConclusive)
+                    || !(lastReport.data().isComplete() || positionsConclusive)
                     || !CandidateFilter.isEligibleAgain(snapshot, lastReport, sealing)
-                    || !coversAll(snapshot, lastReport.received(), sealed)
+                    || !PositionComparison.coversAll(snapshot, lastReport.received(), sealed)
                     || !lastReport.received().covers(group.parsedMinPosition())) {
                 continue;
             }
@@ -244,11 +181,11 @@ final class LosslessProof {
             if (isDiscarded(snapshot, member)) {
                 continue;
             }
-            ReceivedReport lastReport = OldPrimaryFenceCheck.sealedReport(snapshot, member.name());
+            ReceivedReport lastReport = snapshot.sealedReport(member.name());
             if (lastReport == null || lastReport.report().eligibility().empty()) {
                 return null;
             }
-            if (mayBeClone(snapshot, lastReport)) {
+            if (lastReport.mayBeClone(snapshot.adopted())) {
                 return null;
             }
             // Up to its fork, it has nothing beyond the minimum position. The group has already continued without the
@@ -257,7 +194,7 @@ final class LosslessProof {
                 all.add(lastReport);
             }
         }
-        List<ReceivedReport> covering = covering(snapshot, all, all);
+        List<ReceivedReport> covering = PositionComparison.covering(snapshot, all, all);
         List<ReceivedReport> newest = (covering.isEmpty() ? withAllAcknowledgedWrites(snapshot, all) : covering)
                 .stream()
                         .filter(lastReport -> CandidateFilter.isEligible(snapshot, lastReport, sealing)
@@ -272,7 +209,7 @@ final class LosslessProof {
         ReceivedReport lastReport = snapshot.reportOf(member.name());
         return member.autoRebuild() == null
                 ? member.donor() != null
-                : lastReport != null && lastReport.report().rebuilding();
+                : lastReport != null && !lastReport.data().isValid();
     }
 
     /**
@@ -298,51 +235,39 @@ final class LosslessProof {
                 && sealed.size() < group.replicas().size();
     }
 
-    /** The sealed members that have all transactions of the others. */
-    static List<ReceivedReport> mostAdvanced(GroupSnapshot snapshot, List<ReceivedReport> sealed) {
-        if (!snapshot.adopted().positionKind().resyncsAutomatically()) {
-            return covering(snapshot, sealed, sealed);
-        }
-        List<ReceivedReport> complete = sealed.stream()
-                .filter(lastReport -> lastReport.report().historyComplete())
-                .toList();
-        List<ReceivedReport> onCurrentHistory = onCurrentHistory(snapshot, sealed);
-        List<ReceivedReport> newest = covering(snapshot, onCurrentHistory, onCurrentHistory).stream()
-                .filter(lastReport ->
-                        lastReport.report().historyComplete() || coversAll(snapshot, lastReport.received(), sealed))
-                .toList();
-        return newest.isEmpty() ? covering(snapshot, complete, complete) : newest;
-    }
-
-    private static List<ReceivedReport> covering(
-            GroupSnapshot snapshot, List<ReceivedReport> candidates, List<ReceivedReport> others) {
-        return candidates.stream()
-                .filter(lastReport -> coversAll(snapshot, lastReport.received(), others))
-                .toList();
-    }
-
     /**
-     * The sealed members that share the current history. A Redis server that was restarted, or missed two history
-     * changes, does not know that it belongs to the current history, and cannot be compared with the servers that do.
+     * A message suffix that names the members that were or may have been restored, and the members to start; empty if
+     * there was no restore.
      */
-    static List<ReceivedReport> onCurrentHistory(GroupSnapshot snapshot, List<ReceivedReport> sealed) {
+    static String describeRestores(GroupSnapshot snapshot, List<ReceivedReport> sealed) {
         Group group = snapshot.adopted();
-        Position minPosition = group.parsedMinPosition();
-        Position newest = snapshot.positions().newest();
-        List<ReceivedReport> onCurrentHistory = sealed.stream()
-                .filter(r -> shareHistory(minPosition, r.received())
-                        || (newest != null && shareHistory(newest, r.received())))
-                .toList();
-        return onCurrentHistory.isEmpty() ? sealed : onCurrentHistory;
-    }
-
-    static boolean shareHistory(Position position, Position other) {
-        return position.minus(other).transactions() < position.transactions();
-    }
-
-    /** True if the position covers every write of the other members that may have been acknowledged to clients. */
-    static boolean coversAll(GroupSnapshot snapshot, Position position, List<ReceivedReport> others) {
-        return others.stream()
-                .allMatch(other -> position.covers(snapshot.adopted().committedPart(other.received())));
+        StringBuilder text = new StringBuilder();
+        List<String> absent = new ArrayList<>();
+        for (String member : group.members().keySet()) {
+            ReceivedReport lastReport = snapshot.reportOf(member);
+            if (lastReport == null || !snapshot.isInState(ServerState.RUNNING, member)) {
+                absent.add(member);
+            } else if (lastReport.mayBeClone(group)) {
+                text.append(
+                        "; " + member + " reports from " + lastReport.report().address() + " and may be a clone");
+            } else if (lastReport.data().lostAppliedTransactions()) {
+                text.append(
+                        "; " + member + " has less data than it reported before, as after a restore from a snapshot");
+            } else if (lastReport.data().missedMark() != null
+                    && group.positionKind().keepsRelayLog()) {
+                text.append("; " + member + " has lost transactions from its relay log");
+            } else if (member.equals(group.primary())
+                    && LosslessProof.needsReplicasProof(group, lastReport)
+                    && LosslessProof.proofGap(snapshot, sealed) != null) {
+                text.append("; " + member + " was restarted, so its replicas must prove that its data is current");
+            } else if (RestoreCheck.mayBeRestored(snapshot, lastReport, sealed)) {
+                text.append("; " + member + " was restarted, and nothing shows yet that its data is current");
+            }
+        }
+        // The remedy that follows already names this member.
+        absent.remove(group.history().writerHistory().lastWritable());
+        return text.isEmpty() || absent.isEmpty()
+                ? text.toString()
+                : text + ". Start the server and agent of " + String.join(", ", absent);
     }
 }

@@ -2,7 +2,6 @@ package org.haarbiter.master.core.rules;
 
 import java.util.List;
 import java.util.function.Predicate;
-import java.util.stream.Collectors;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ServerState;
@@ -27,7 +26,6 @@ final class MembershipRules {
 
     static Verdict checkOutOfSync(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
-        ReceivedReport primary = snapshot.reportOf(group.primary());
         String unprovenMember = null;
         for (Member replica : group.replicas()) {
             ReceivedReport deadReport = snapshot.reportOf(replica.name());
@@ -35,19 +33,17 @@ final class MembershipRules {
             if (deadReport == null
                     || !snapshot.isInState(ServerState.DEAD, replica.name())
                     || !snapshot.reportedInCurrentTerm(deadReport)
-                    || LosslessProof.mayBeClone(snapshot, deadReport)) {
+                    || deadReport.mayBeClone(group)) {
                 continue;
             }
             // Compare with a probe of the primary after the exit. By then the dead replica's connection was closed and
             // its last acks had arrived, so that position includes everything it acknowledged.
             long exitedNanos = deadReport.since().stateNanos();
-            boolean covered = primary != null
-                    && snapshot.isInState(ServerState.RUNNING, group.primary())
-                    && primary.report().writableEpoch() == group.epoch()
+            boolean covered = snapshot.isPrimaryHealthy()
                     && mayStopCounting(
                             snapshot,
                             replica.name(),
-                            other -> snapshot.hasCaughtUpSince(exitedNanos, other),
+                            snapshot.barrierSince(exitedNanos)::isReachedBy,
                             live -> snapshot.probedAfter(exitedNanos, live)
                                     && live.report().receiving());
             if (covered) {
@@ -91,19 +87,14 @@ final class MembershipRules {
      */
     private static @Nullable Fire checkCannotCatchUp(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
-        ReceivedReport primary = snapshot.reportOf(group.primary());
-        if (primary == null
-                || !snapshot.isInState(ServerState.RUNNING, group.primary())
-                || !snapshot.reportedInCurrentTerm(primary)
-                || primary.report().writableEpoch() != group.epoch()) {
+        ReceivedReport primary = snapshot.healthyPrimary();
+        if (primary == null || !snapshot.reportedInCurrentTerm(primary)) {
             return null;
         }
         for (Member replica : group.replicas()) {
             String name = replica.name();
-            ReceivedReport lastReport = snapshot.reportOf(name);
-            if (lastReport == null
-                    || !snapshot.isInState(ServerState.RUNNING, name)
-                    || lastReport.report().receiving()) {
+            ReceivedReport lastReport = snapshot.runningReport(name);
+            if (lastReport == null || lastReport.report().receiving()) {
                 continue;
             }
             String blocker = lastReport.catchUpBlocker(primary, group);
@@ -176,18 +167,19 @@ final class MembershipRules {
     /** {@link #mayStopCounting} for a running replica whose position is final. */
     private static boolean othersCover(GroupSnapshot snapshot, String name, ReceivedReport lastReport) {
         Group group = snapshot.adopted();
-        HighWaterMarks.Mark mark = lastReport.missedMark();
+        HighWaterMarks.Mark mark = lastReport.data().missedMark();
         // A process that may have started from restored data does not show what earlier processes acknowledged.
         long startedNanos = lastReport.since().stateNanos();
-        return !LosslessProof.mayBeClone(snapshot, lastReport)
+        return !lastReport.mayBeClone(group)
                 && mayStopCounting(
                         snapshot,
                         name,
-                        other -> (!lastReport.unverified() || snapshot.hasCaughtUpSince(startedNanos, other))
+                        other -> (lastReport.data().startVerified()
+                                        || snapshot.barrierSince(startedNanos).isReachedBy(other))
                                 && (mark == null || other.received().covers(group.committedPart(mark.received())))
                                 && other.received().covers(group.committedPart(lastReport.received())),
                         live -> snapshot.reportedInCurrentTerm(live)
-                                && live.report().historyComplete());
+                                && live.data().isComplete());
     }
 
     /**
@@ -225,10 +217,8 @@ final class MembershipRules {
 
     static Verdict checkJoin(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
-        ReceivedReport primary = snapshot.reportOf(group.primary());
-        if (primary == null
-                || primary.report().writableEpoch() != group.epoch()
-                || !snapshot.isInState(ServerState.RUNNING, group.primary())) {
+        ReceivedReport primary = snapshot.healthyPrimary();
+        if (primary == null) {
             return new Skip(group.primary() + " is not known to be writable");
         }
         // Promotion may have discarded transactions that it had received but could not apply.
@@ -257,7 +247,7 @@ final class MembershipRules {
                         + report.member() + " --reason ... ends it)";
                 continue;
             }
-            if (TransitionRules.mustRestartFirst(snapshot, report)) {
+            if (TransitionEffects.mustRestartFirst(snapshot, report)) {
                 waitReason = report.member() + " must be restarted with its new settings first";
                 continue;
             }
@@ -266,7 +256,7 @@ final class MembershipRules {
                 waitReason = report.member() + " cannot be managed: " + unsupported.text();
                 continue;
             }
-            if (LosslessProof.mayBeClone(snapshot, lastReport)) {
+            if (lastReport.mayBeClone(group)) {
                 waitReason = report.member() + " reports from " + report.address()
                         + " and may be a clone: stop it, or confirm its new address";
                 continue;
@@ -276,9 +266,8 @@ final class MembershipRules {
                 waitReason = backoffReason;
                 continue;
             }
-            if (report.rebuilding()) {
-                waitReason = report.member() + "'s data is incomplete: "
-                        + report.problems().stream().map(Problem::text).collect(Collectors.joining(" "));
+            if (!lastReport.data().isValid()) {
+                waitReason = report.member() + "'s data is incomplete: " + report.describeProblems();
                 continue;
             }
             if (loggedMember != null
@@ -358,10 +347,9 @@ final class MembershipRules {
         Group group = snapshot.adopted();
         for (Member replica : group.replicas()) {
             String name = replica.name();
-            ReceivedReport lastReport = snapshot.reportOf(name);
+            ReceivedReport lastReport = snapshot.runningReport(name);
             if (lastReport == null
-                    || !snapshot.isInState(ServerState.RUNNING, name)
-                    || LosslessProof.mayBeClone(snapshot, lastReport)
+                    || lastReport.mayBeClone(group)
                     || lastReport.report().electable() == replica.electable()
                     || (!replica.electable() && backoffReason(snapshot, name) != null)) {
                 continue;
@@ -395,18 +383,15 @@ final class MembershipRules {
         Position extra = lastReport.received().minus(primary.received());
         return group.history().writerHistory().isKnown()
                 && group.members().containsKey(name)
-                && !group.history().writerHistory().diverged().contains(name)
+                && !group.history().writerHistory().divergenceOf(name).mayHaveErrant()
                 && lastReport.applied().conflictsWith(primary.applied()).isEmpty()
                 && group.committedPart(extra).isEmpty();
     }
 
     static Verdict checkResync(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
-        ReceivedReport primary = snapshot.reportOf(group.primary());
-        if (!group.positionKind().resyncsAutomatically()
-                || primary == null
-                || primary.report().writableEpoch() != group.epoch()
-                || !snapshot.isInState(ServerState.RUNNING, group.primary())) {
+        ReceivedReport primary = snapshot.healthyPrimary();
+        if (!group.positionKind().resyncsAutomatically() || primary == null) {
             return new Skip("automatic resync does not apply");
         }
         if (group.policy().rebuild() == RebuildPolicy.MANUAL) {

@@ -27,13 +27,13 @@ public final class ObservationRule {
         if (failure == null) {
             return new Block(OBSERVED, remedy(snapshot));
         }
-        String replica = Remedy.mostAdvanced(snapshot, primary.member());
+        String replica = RecoveryAdvice.mostAdvanced(snapshot, primary.member());
         String message = replica == null
                 ? "a failover would have been needed, but no replica is running: " + failure
                 : "a failover would have started: " + failure + "; the most advanced replica is " + replica;
         return new Fire(
                 new FleetEntries.FailoverSkipped(
-                        snapshot.name(), Rule.ADOPT.actor(), message, snapshot.evidence(), snapshot.timestampMillis()),
+                        snapshot.name(), "rule ADOPT", message, snapshot.evidence(), snapshot.timestampMillis()),
                 message);
     }
 

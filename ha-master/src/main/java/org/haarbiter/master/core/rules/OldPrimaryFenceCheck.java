@@ -1,7 +1,5 @@
 package org.haarbiter.master.core.rules;
 
-import org.haarbiter.common.model.MemberReport;
-import org.haarbiter.common.model.ServerState;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.state.Group;
@@ -41,7 +39,7 @@ final class OldPrimaryFenceCheck {
         Group group = snapshot.adopted();
         String primary = group.primary();
         ReceivedReport primaryReport = snapshot.reportOf(primary);
-        boolean notClone = primaryReport == null || !LosslessProof.mayBeClone(snapshot, primaryReport);
+        boolean notClone = primaryReport == null || !primaryReport.mayBeClone(group);
         if (notClone && snapshot.primaryExited()) {
             return "the process of " + primary + " has exited";
         }
@@ -49,21 +47,5 @@ final class OldPrimaryFenceCheck {
             return primary + " is fenced";
         }
         return snapshot.fencedByLeaseExpiry() ? "the lease of " + primary + " has expired" : null;
-    }
-
-    /**
-     * The member's report if it is not writable, not receiving and not being rebuilt, regardless of its position;
-     * otherwise null.
-     */
-    static @Nullable ReceivedReport sealedReport(GroupSnapshot snapshot, @Nullable String member) {
-        long epoch = snapshot.adopted().epoch();
-        ReceivedReport lastReport = member == null ? null : snapshot.reportOf(member);
-        if (lastReport == null
-                || !snapshot.isInState(ServerState.RUNNING, lastReport.report().member())) {
-            return null;
-        }
-        MemberReport report = lastReport.report();
-        boolean fencedOrSealed = report.fencedEpoch() == epoch || report.sealedEpoch() == epoch;
-        return fencedOrSealed && !report.writable() && !report.receiving() && !report.rebuilding() ? lastReport : null;
     }
 }

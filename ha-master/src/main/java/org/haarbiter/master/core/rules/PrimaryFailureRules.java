@@ -46,10 +46,10 @@ final class PrimaryFailureRules {
                     group.primary() + " has less data than it reported before, as after a restore from a snapshot");
         }
         return primary == null
-                        || !primary.report().rebuilding()
+                        || primary.data().isValid()
                         // The agent of a MySQL or MariaDB server may have fenced it already.
                         || !(group.positionKind().gtidBased()
-                                ? !LosslessProof.wasRestarted(group, primary)
+                                ? !primary.wasRestarted(group)
                                 : primary.report().writableEpoch() == group.epoch())
                 ? new Skip("the log of " + group.primary() + " was not reset or closed")
                 : FailoverInitiator.startIfReady(
@@ -65,9 +65,9 @@ final class PrimaryFailureRules {
      * the missing writes again.
      */
     private static boolean wasRolledBack(GroupSnapshot snapshot, ReceivedReport primary) {
-        HighWaterMarks.Mark mark = primary.missedMark();
+        HighWaterMarks.Mark mark = primary.data().missedMark();
         return mark != null
-                && primary.lostAppliedTransactions()
+                && primary.data().lostAppliedTransactions()
                 && !snapshot.adopted().positionKind().streamed()
                 && primary.report().writableEpoch() == snapshot.adopted().epoch()
                 && snapshot.probedAfter(mark.arrivedNanos(), primary);

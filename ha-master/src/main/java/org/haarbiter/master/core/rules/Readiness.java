@@ -56,9 +56,9 @@ public record Readiness(List<String> candidates, int spareReplicas, List<Problem
     /** Evaluates an adopted group. A pure function of the snapshot. */
     public static Readiness of(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
-        boolean isolated = IsolatedPrimaryRule.isIsolated(snapshot);
+        boolean isolated = IsolationCheck.isIsolated(snapshot);
         // A replica is not at fault for receiving nothing from an isolated primary.
-        boolean primaryWritable = SwitchoverInitiator.isPrimaryHealthy(snapshot, group) && !isolated;
+        boolean primaryWritable = snapshot.isPrimaryHealthy() && !isolated;
         List<String> candidates = new ArrayList<>();
         List<String> ineligible = new ArrayList<>();
         for (Member replica : group.replicas()) {
@@ -98,12 +98,9 @@ public record Readiness(List<String> candidates, int spareReplicas, List<Problem
      */
     private static int reachableReplicas(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
-        boolean needsCompleteHistory =
-                group.isLosslessByAcks() && SwitchoverInitiator.isPrimaryHealthy(snapshot, group);
-        return (int) snapshot.reachableReplicas().stream()
-                .map(replica -> snapshot.reportOf(replica.name()))
-                .filter(lastReport -> !needsCompleteHistory
-                        || (lastReport != null && lastReport.report().historyComplete()))
+        boolean needsCompleteHistory = group.isLosslessByAcks() && snapshot.isPrimaryHealthy();
+        return (int) snapshot.runningReplicas().stream()
+                .filter(lastReport -> !needsCompleteHistory || lastReport.data().isComplete())
                 .count();
     }
 
@@ -153,23 +150,18 @@ public record Readiness(List<String> candidates, int spareReplicas, List<Problem
         Remedy remedy = blockers.isEmpty()
                 ? Remedy.NONE
                 : blockers.get(0).code() == ProblemCode.TOO_FEW_REPLICAS
-                                || (unmanaged != null && SwitchoverInitiator.isPrimaryHealthy(snapshot, group))
+                                || (unmanaged != null && snapshot.isPrimaryHealthy())
                         ? Remedy.of(blockers.get(0))
-                        : Remedy.overridePolicy(snapshot, blockers.size() == 1 ? excluded : List.of());
+                        : RecoveryAdvice.overridePolicy(snapshot, blockers.size() == 1 ? excluded : List.of());
         return new Readiness(candidates, reachable - required, blockers, remedy);
     }
 
     /** The replicas that could take over if an operator named them, but that the promotion policy excludes. */
     private static List<ReceivedReport> excludedByPolicy(GroupSnapshot snapshot) {
-        List<ReceivedReport> replicas = new ArrayList<>();
-        for (Member replica : snapshot.reachableReplicas()) {
-            ReceivedReport lastReport = snapshot.reportOf(replica.name());
-            if (lastReport != null
-                    && (snapshot.adopted().durability() != Durability.BOUNDED
-                            || snapshot.lagLimitViolation(lastReport) == null)) {
-                replicas.add(lastReport);
-            }
-        }
+        List<ReceivedReport> replicas = snapshot.runningReplicas().stream()
+                .filter(replica -> snapshot.adopted().durability() != Durability.BOUNDED
+                        || snapshot.lagLimitViolation(replica) == null)
+                .toList();
         return CandidateFilter.excludedOnlyByPolicy(snapshot, replicas);
     }
 

@@ -5,7 +5,9 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.Predicate;
 import org.haarbiter.common.model.ConfigSnapshot;
+import org.haarbiter.common.model.DataValidity;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
@@ -52,10 +54,14 @@ public final class RebuildRules {
 
     private RebuildRules() {}
 
-    /** {@link Rule#MEMBER_REBUILD}. */
-    static Verdict checkStart(GroupSnapshot snapshot) {
+    /**
+     * {@link Rule#MEMBER_REBUILD}.
+     *
+     * @param isBlocked tests whether an earlier rule blocks a group. That group would keep a slot from the others without using it
+     */
+    static Verdict checkStart(GroupSnapshot snapshot, Predicate<GroupSnapshot> isBlocked) {
         Verdict verdict = checkGroup(snapshot);
-        String queued = verdict instanceof Fire ? queuedReason(snapshot) : null;
+        String queued = verdict instanceof Fire ? queuedReason(snapshot, isBlocked) : null;
         return queued == null ? verdict : new Skip(queued);
     }
 
@@ -91,7 +97,7 @@ public final class RebuildRules {
                                 donor,
                                 new RebuildStarted.Limits(
                                         limits.maxConcurrent() + abandonedSlots(snapshot), limits.slotMibPerSecond()),
-                                Rule.MEMBER_REBUILD.actor(),
+                                "rule MEMBER_REBUILD",
                                 cause,
                                 snapshot.evidence(),
                                 snapshot.timestampMillis()),
@@ -115,7 +121,7 @@ public final class RebuildRules {
         if (primary == null || lastReport == null || !snapshot.isInState(ServerState.RUNNING, member.name())) {
             return null;
         }
-        if (lastReport.report().rebuilding()) {
+        if (!lastReport.data().isValid()) {
             return "the data of " + member.name() + " is incomplete";
         }
         Position errant = lastReport.errantRelativeTo(primary, snapshot.adopted());
@@ -138,13 +144,14 @@ public final class RebuildRules {
             return null;
         }
         MemberReport report = lastReport.report();
+        DataValidity validity = lastReport.data().validity();
         if (lastReport.addressDiffers(member)) {
             return "it reports from the unconfirmed address " + report.address() + " and may be a clone";
         }
         if (report.eligibility().unsupportedMode() != null) {
             return "its server cannot be managed";
         }
-        if (find(report, ProblemCode.REBUILD_INCOMPLETE) != null) {
+        if (validity == DataValidity.REBUILD_INTERRUPTED) {
             // An earlier rebuild has saved its errant transactions and erased its data. A new adoption has no record of
             // that.
             return null;
@@ -152,14 +159,18 @@ public final class RebuildRules {
         if (lastReport.hasCancelledCommitsMissingFrom(primary)) {
             return "it may have the only copy of commits that succeeded without an ack, because a client cancelled one";
         }
-        boolean unverifiedTruncation = find(report, ProblemCode.TRUNCATION_UNVERIFIED) != null;
-        if (report.rebuilding() && !unverifiedTruncation) {
+        boolean unverifiedTruncation = validity == DataValidity.TRUNCATION_UNVERIFIED;
+        if (validity != DataValidity.VALID && !unverifiedTruncation) {
             return member.autoRebuild() == null ? "its position does not identify its data" : null;
         }
         boolean mayHaveMore = unverifiedTruncation
                 || !lastReport.errantRelativeTo(primary, group).isEmpty()
-                || lastReport.lostAppliedTransactions();
-        return mayHaveMore && group.history().writerHistory().unproved().contains(member.name())
+                || lastReport.data().lostAppliedTransactions();
+        return mayHaveMore
+                        && !group.history()
+                                .writerHistory()
+                                .divergenceOf(member.name())
+                                .proved()
                 ? "it may have the only copy of acknowledged writes, because the group left it behind without a lossless proof"
                 : null;
     }
@@ -211,9 +222,9 @@ public final class RebuildRules {
             return "a switch is in progress";
         }
         if (primary == null
-                || !SwitchoverInitiator.isPrimaryHealthy(snapshot, group)
-                || primary.missedMark() != null
-                || primary.report().rebuilding()) {
+                || !snapshot.isPrimaryHealthy()
+                || primary.data().missedMark() != null
+                || !primary.data().isValid()) {
             return group.primary() + " is not known to be writable with all its data";
         }
         ReceivedReport lastReport = snapshot.reportOf(member.name());
@@ -221,14 +232,15 @@ public final class RebuildRules {
             return "its agent has not reported since its goal changed";
         }
         MemberReport report = lastReport.report();
-        if (lastReport.isTransferring()) {
+        if (lastReport.data().isTransferring()) {
             return "its agent is still running an earlier attempt";
         }
-        // A server with incomplete data cannot be sealed.
-        boolean isFinal = report.rebuilding()
-                ? find(report, ProblemCode.REBUILD_INCOMPLETE) != null
-                        || find(report, ProblemCode.TRUNCATION_UNVERIFIED) != null
-                : lastReport.isFenced(group.epoch()) && report.sealedEpoch() == group.epoch();
+        boolean isFinal = switch (lastReport.data().validity()) {
+            case VALID -> lastReport.isFenced(group.epoch()) && report.sealedEpoch() == group.epoch();
+            // A server with incomplete data cannot be sealed.
+            case REBUILD_INTERRUPTED, TRUNCATION_UNVERIFIED -> true;
+            case REBUILD_PENDING, REBUILDING, LOG_RESET, LOG_CLOSED -> false;
+        };
         // Transactions of the primary look errant until they are acknowledged and it has reported them.
         long settledNanos =
                 lastChangeNanos(lastReport) + Timeouts.nanos(snapshot.timeouts().heartbeatTimeoutMillis());
@@ -313,7 +325,7 @@ public final class RebuildRules {
     }
 
     /** Why the group must wait for the rebuilds of other groups; null if a slot is free for it. */
-    private static @Nullable String queuedReason(GroupSnapshot snapshot) {
+    private static @Nullable String queuedReason(GroupSnapshot snapshot, Predicate<GroupSnapshot> isBlocked) {
         int inUse = AutoRebuild.slotsInUse(snapshot.state()) - abandonedSlots(snapshot);
         int free = snapshot.timeouts().rebuilds().maxConcurrent() - inUse;
         if (free <= 0) {
@@ -323,7 +335,9 @@ public final class RebuildRules {
         for (Group other : snapshot.state().groups().values()) {
             if (isEnabled(other) && other.replicas().size() < other.members().size() - 1) {
                 GroupSnapshot rival = snapshot.snapshotOf().apply(other.name());
-                if (LEAST_REDUNDANT_FIRST.compare(rival, snapshot) < 0 && wouldTakeSlot(rival)) {
+                if (LEAST_REDUNDANT_FIRST.compare(rival, snapshot) < 0
+                        && checkGroup(rival) instanceof Fire
+                        && !isBlocked.test(rival)) {
                     free--;
                 }
                 if (free == 0) {
@@ -358,16 +372,8 @@ public final class RebuildRules {
         ReceivedReport lastReport = snapshot.reportOf(member);
         boolean transferring = lastReport != null
                 && snapshot.nanosSinceHeartbeat(member) < stallNanos(snapshot)
-                && lastReport.isTransferring();
-        return !transferring && Rule.LOG_OUTDATED.check(snapshot) instanceof Verdict.Block;
-    }
-
-    /** A group that an earlier rule blocks would keep the slot from the others without ever using it. */
-    private static boolean wouldTakeSlot(GroupSnapshot snapshot) {
-        return checkGroup(snapshot) instanceof Fire
-                && List.of(Rule.values()).stream()
-                        .takeWhile(rule -> rule != Rule.MEMBER_REBUILD)
-                        .noneMatch(rule -> rule.check(snapshot) instanceof Verdict.Block);
+                && lastReport.data().isTransferring();
+        return !transferring && LogRecovery.check(snapshot) instanceof Verdict.Block;
     }
 
     /** {@link Rule#REBUILD_STOPPED}. */
@@ -419,14 +425,14 @@ public final class RebuildRules {
             return "its agent is unreachable";
         }
         ReceivedReport lastReport = snapshot.reportOf(member);
-        if (lastReport == null || !snapshot.isFresh(member) || lastReport.isTransferring()) {
+        if (lastReport == null || !snapshot.isFresh(member) || lastReport.data().isTransferring()) {
             return null;
         }
         Problem failed = find(lastReport.report(), ProblemCode.AGENT_COMMAND_FAILED);
         // Once the data is replaced, a command may fail only because the server is still starting. The agent retries
         // it.
         if (failed != null
-                && lastReport.report().rebuilding()
+                && !lastReport.data().isValid()
                 && snapshot.probedAfter(goalChangedNanos(snapshot), lastReport)) {
             return failed.message();
         }
@@ -443,7 +449,7 @@ public final class RebuildRules {
         // A dead server is not probed, but it cannot start a transfer either.
         boolean idle = lastReport != null
                 && snapshot.isFresh(member)
-                && !lastReport.isTransferring()
+                && !lastReport.data().isTransferring()
                 && (snapshot.probedAfter(goalChangedNanos(snapshot), lastReport)
                         || snapshot.nowNanos() - goalChangedNanos(snapshot) >= stallNanos(snapshot));
         if (!idle && snapshot.nanosSinceHeartbeat(member) < stallNanos(snapshot)) {

@@ -156,7 +156,15 @@ record RedisClusterSnapshot(GroupSnapshot own, int primaries, List<GroupSnapshot
         // For example, it would not restart fenced.
         List<Problem> blockers = lastReport.report().eligibility().blockers();
         return blockers.isEmpty()
-                ? ShardRules.migrationBlocker(shard)
+                ? migrationBlocker(shard)
                 : primary + " has last reported a problem: " + blockers.get(0).message();
+    }
+
+    static @Nullable String migrationBlocker(GroupSnapshot snapshot) {
+        ShardStatus shard = statusOf(snapshot.reportOf(snapshot.adopted().primary()));
+        return shard != null && shard.migrating()
+                ? snapshot.adopted().primary()
+                        + " is migrating a slot, which its replicas may not know (finish the migration first)"
+                : null;
     }
 }

@@ -1,12 +1,27 @@
 package org.haarbiter.master.core.rules;
 
 import java.util.function.Function;
+import java.util.stream.Stream;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.rules.Verdict.Skip;
-import org.haarbiter.master.core.state.Group;
 import org.jspecify.annotations.Nullable;
 
-/** The leader's rules for a group, as an ordered table. Evaluation stops at the first rule that fires or blocks. */
+/**
+ * The leader's rules for a group, as an ordered table. Evaluation stops at the first rule that fires or blocks.
+ *
+ * <p>Safety depends on the order in these ways, which {@code RuleOrderTest} checks:
+ *
+ * <ol>
+ *   <li>{@link #ADOPT}, {@link #LOG_OUTDATED} and {@link #RELEASE} come first: they decide whether these masters may act at all.
+ *   <li>What weakens the lossless proof is logged before the proof is used: {@link #UNMANAGED_ACKS} and {@link #COMMITS_CANCELLED} before
+ *       any selection, and {@link #ACKS_DRIFTED} before any failover starts.
+ *   <li>{@link #DRAIN_LOST} precedes {@link #SELECT_SWITCHOVER_CANDIDATE}, because a restarted primary may report an older position.
+ *   <li>The rules of a switch block until it ends, so those from {@link #ACKS_DRIFTED} on see only a steady group.
+ *   <li>{@link #PAUSED} precedes every automatic action that a pause stops.
+ *   <li>A failed primary is replaced before members are compared with it, from {@link #MEMBER_OUT_OF_SYNC} on.
+ *   <li>{@link #MEMBER_JOINS} precedes {@link #MEMBER_RESYNC} and {@link #MEMBER_REBUILD}, so no member is erased that could join.
+ * </ol>
+ */
 public enum Rule {
     ADOPT(
             "A new group is only observed, and each failover that it would have had is logged. On request, or with adoption set to automatic, it is adopted once every registered member reports, exactly one has no source, all others replicate from it, and no check fails.",
@@ -19,9 +34,11 @@ public enum Rule {
             TransitionRules::checkDetaching),
     UNMANAGED_ACKS(
             "When a semi-sync client outside the group may acknowledge commits, the log records it; no failover is lossless until that client has left and the replicas have caught up.",
+            Scope.NOT_SHARDS,
             UnmanagedAcksRule::check),
     COMMITS_CANCELLED(
             "When a MariaDB primary has completed commits without an ack, because a client cancelled one, the log records its position; only a member that has this position is promoted.",
+            Scope.NOT_SHARDS,
             CancelledCommitsRule::check),
     SHARD_ELECTED(
             "When Redis Cluster has promoted a member of a shard, or the shard's primary is back, the log records it. Without leases a shard is never fenced, and its primary is not replaced for being hung or unreachable.",
@@ -31,6 +48,7 @@ public enum Rule {
             ShardRules::checkElection),
     REBUILD_STOPPED(
             "An automatic rebuild is stopped if it fails, and by a switch, a pause, a freeze or a downtime. Its slot is free once its agent transfers no more data.",
+            Scope.NOT_SHARDS,
             RebuildRules::checkStop),
 
     COMPLETE(
@@ -38,21 +56,26 @@ public enum Rule {
             PromotionRules::checkComplete),
     CANDIDATE_LOST(
             "A candidate that exits, hangs or becomes unreachable before it is writable is replaced; so is one that stalls while another could be promoted immediately.",
+            Scope.NOT_SHARDS,
             PromotionRules::checkCandidateLost),
     PREPARE(
             "Before a switchover, the candidate catches up and another replica is repointed to it; then the primary is drained.",
             CatchUpRules::check),
     DRAIN_LOST(
             "A switchover becomes a failover if the old primary fails while it is drained.",
+            Scope.NOT_SHARDS,
             DrainRules::checkPrimaryLost),
     SELECT_SWITCHOVER_CANDIDATE(
             "In a switchover, the candidate is selected once it has received all transactions of the drained primary.",
+            Scope.NOT_SHARDS,
             DrainRules::selectCandidate),
     ABORT_SWITCHOVER(
             "A switchover is aborted if the primary cannot be drained or the candidate does not catch up in time.",
+            Scope.NOT_SHARDS,
             DrainRules::checkAbort),
     SELECT_FAILOVER_CANDIDATE(
             "In a failover, the candidate is selected once it is proved that the old primary cannot write and no data is lost. A preferred replica that is behind first catches up from the most advanced one.",
+            Scope.NOT_SHARDS,
             CandidateSelector::check),
     DNS_PUBLISHED(
             "The DNS part of a switch is complete when every authoritative server shows the new epoch.",
@@ -62,6 +85,7 @@ public enum Rule {
             DnsRules::checkClassRemoved),
     ACKS_DRIFTED(
             "If an external change lowers the required acks, the log records that before the setting is restored.",
+            Scope.NOT_SHARDS,
             SemiSyncRules::checkDrift),
     PAUSE_EXPIRED("A pause with a duration ends automatically when it expires.", PauseRules::checkPauseExpired),
     DOWNTIME_EXPIRED("A member's downtime ends automatically when it expires.", PauseRules::checkDowntimeExpired),
@@ -70,51 +94,67 @@ public enum Rule {
             DrillRule::check),
     RESTARTED_WHILE_PAUSED(
             "A primary that is restarted while its group is paused becomes writable again. If it has lost writes, a replica that has them is promoted.",
+            Scope.NOT_SHARDS,
             PauseRules::checkRestartWhilePaused),
     PAUSED("A pause stops all automatic actions; commands still work.", PauseRules::check),
     PRIMARY_DEAD("When the primary's process exits, a replica is promoted.", PrimaryFailureRules::checkDead),
     PRIMARY_RESTARTED(
             "A restarted primary starts fenced; it or a replica becomes writable at a new epoch.",
+            Scope.NOT_SHARDS,
             PrimaryFailureRules::checkRestarted),
     PRIMARY_HUNG(
             "When the primary's process is alive but does not respond, it is killed and a replica is promoted.",
+            Scope.WITH_LEASES,
             PrimaryFailureRules::checkHung),
     PRIMARY_RESET(
             "When the binary log of a MySQL or MariaDB primary was reset or closed, a replica with all earlier writes is promoted; later writes may be lost, and the old primary must be rebuilt.",
+            Scope.NOT_SHARDS,
             PrimaryFailureRules::checkReset),
     PRIMARY_UNREACHABLE(
             "When the primary is unreachable from both the masters and its replicas, a replica is promoted. A lossless group does not wait for the heartbeat timeout if the primary's host responds to no probe from its replicas.",
-            PrimaryUnreachableRule::check),
+            snapshot -> snapshot.adopted().positionKind().usesLeases()
+                    ? PrimaryUnreachableRule.check(snapshot)
+                    : ShardRules.checkUnreachable(snapshot)),
     PRIMARY_ISOLATED(
             "When commits block because no replica can connect to the primary, a replica is promoted, provided that the failover is lossless and another replica can send acks.",
+            Scope.NOT_SHARDS,
             IsolatedPrimaryRule::check),
     SWITCH_SCHEDULED(
             "A scheduled switchover starts at its scheduled time, and is cancelled if it cannot start within ten minutes.",
             SwitchoverInitiator::checkScheduled),
     DECREASE_ACKS(
             "Before commits may wait for fewer acknowledgements, the log records the change.",
+            Scope.NOT_SHARDS,
             SemiSyncRules::checkDecrease),
     SYNC_REPLICAS_LOST(
             "When too few sync replicas are left, the required acks are lowered; to zero only if the group's policy allows it.",
+            Scope.NOT_SHARDS,
             SemiSyncRules::check),
     MEMBER_OUT_OF_SYNC(
             "A replica that has exited, cannot catch up by replication, or was fenced by an operator is marked out of sync once all other replicas have everything it may have acknowledged.",
+            Scope.NOT_SHARDS,
             MembershipRules::checkOutOfSync),
     MEMBER_JOINS(
             "A fenced member joins as a replica, unless it missed a switch and has errant transactions. A flapping member waits up to 20 s each time.",
-            MembershipRules::checkJoin),
+            snapshot -> snapshot.adopted().positionKind().electsPrimary()
+                    ? ShardRules.checkJoin(snapshot)
+                    : MembershipRules.checkJoin(snapshot)),
     MEMBER_RESYNC(
             "A fenced Redis member with writes that the primary is missing saves its data and does a full resync, unless the rebuild policy is manual.",
+            Scope.NOT_SHARDS,
             MembershipRules::checkResync),
     UPDATE_LEASE_PEERS(
             "If quorum is lost, a primary needs a lease from every electable member; the log records these peers before they take effect.",
+            Scope.WITH_LEASES,
             PeerLeaseRule::check),
     INCREASE_ACKS(
             "Once the primary requires more acks, the log records that, and the lossless proof may rely on it.",
+            Scope.NOT_SHARDS,
             SemiSyncRules::checkIncrease),
     MEMBER_REBUILD(
             "If the group's policy allows it, a MySQL or MariaDB member that has diverged or cannot catch up by replication is rebuilt, unless it may have the only copy of an acknowledged write. The groups with the least redundancy get the fleet's slots first.",
-            RebuildRules::checkStart),
+            Scope.NOT_SHARDS,
+            Rule::checkRebuild),
 
     EVACUATE(
             "A group whose primary is in an evacuated site is switched over to a member in another site.",
@@ -126,14 +166,29 @@ public enum Rule {
             "An adoption or a release changes settings, restarts replicas and switches over, one step at a time, while all members are healthy.",
             TransitionRules::check);
 
+    /** The groups to which a rule applies. */
+    private enum Scope {
+        ALL,
+        /** The arbiter selects the primary and repoints the replicas. */
+        NOT_SHARDS,
+        /** The primary can be fenced. */
+        WITH_LEASES
+    }
+
     private final String description;
+    private final Scope scope;
 
     /** A stateless static function. */
     @SuppressWarnings("ImmutableEnumChecker")
     private final Function<GroupSnapshot, Verdict> check;
 
     Rule(String description, Function<GroupSnapshot, Verdict> check) {
+        this(description, Scope.ALL, check);
+    }
+
+    Rule(String description, Scope scope, Function<GroupSnapshot, Verdict> check) {
         this.description = description;
+        this.scope = scope;
         this.check = check;
     }
 
@@ -144,10 +199,21 @@ public enum Rule {
 
     /** The rule's verdict, a pure function of the snapshot. Every rule but {@link #ADOPT} needs an adopted group. */
     public Verdict check(GroupSnapshot snapshot) {
-        Group group = snapshot.group();
-        Verdict forShard =
-                group != null && group.positionKind().electsPrimary() ? ShardRules.override(this, snapshot) : null;
-        return forShard != null ? forShard : check.apply(snapshot);
+        if (scope == Scope.NOT_SHARDS && snapshot.adopted().positionKind().electsPrimary()) {
+            return new Skip("it does not apply to a Redis Cluster shard");
+        }
+        if (scope == Scope.WITH_LEASES && !snapshot.adopted().positionKind().usesLeases()) {
+            return new Skip("it does not apply to a Redis Cluster shard without leases");
+        }
+        return check.apply(snapshot);
+    }
+
+    private static Verdict checkRebuild(GroupSnapshot snapshot) {
+        return RebuildRules.checkStart(
+                snapshot,
+                other -> Stream.of(values())
+                        .takeWhile(rule -> rule != MEMBER_REBUILD)
+                        .anyMatch(rule -> rule.check(other) instanceof Verdict.Block));
     }
 
     /** The first verdict that fires or blocks; null if every rule is skipped. */
@@ -162,10 +228,5 @@ public enum Rule {
             }
         }
         return null;
-    }
-
-    /** The actor name in the audit log. */
-    String actor() {
-        return "rule " + name();
     }
 }

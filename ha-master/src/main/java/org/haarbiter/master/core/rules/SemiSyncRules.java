@@ -3,6 +3,7 @@ package org.haarbiter.master.core.rules;
 import java.util.Locale;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.ServerState;
+import org.haarbiter.master.core.observed.CommitBarrier;
 import org.haarbiter.master.core.observed.EligibilityCheck;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
@@ -140,9 +141,9 @@ final class SemiSyncRules {
         }
         // Earlier commits may have waited for fewer acks, so the new number of replicas must have received them too.
         long raisedNanos = Math.max(goalSentNanos, primary.since().requiredAcksNanos());
-        long caughtUp = snapshot.reachableReplicas().stream()
-                .map(m -> snapshot.reports().get(m.name()))
-                .filter(r -> r != null && r.report().receiving() && snapshot.hasCaughtUpSince(raisedNanos, r))
+        CommitBarrier barrier = snapshot.barrierSince(raisedNanos);
+        long caughtUp = snapshot.runningReplicas().stream()
+                .filter(replica -> replica.report().receiving() && barrier.isReachedBy(replica))
                 .count();
         if (caughtUp < targetAcks) {
             return new Skip(

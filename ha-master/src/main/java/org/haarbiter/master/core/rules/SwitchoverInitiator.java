@@ -33,16 +33,17 @@ public final class SwitchoverInitiator {
         if (!(group.phase() instanceof Phase.Steady)) {
             return rejectInProgress(group);
         }
-        if (!isPrimaryHealthy(snapshot, group)) {
+        if (!snapshot.isPrimaryHealthy()) {
             return CommandOutcome.rejected(
                     group.primary() + " is unhealthy, so a switchover is not possible (hactl failover " + group.name()
                             + " --reason ... replaces it)");
         }
         if (targetName == null) {
-            ReceivedReport best = CandidateSelector.bestReplica(snapshot);
+            ReceivedReport best = CandidateRanking.bestReplica(snapshot);
             return best == null
-                    ? CommandOutcome.rejected("no electable replica of group '" + group.name()
-                            + "' is running and replicating from " + group.primary() + describeIneligible(snapshot))
+                    ? CommandOutcome.rejected(
+                            "no electable replica of group '" + group.name() + "' is running and replicating from "
+                                    + group.primary() + EligibilityCheck.describeIneligible(snapshot))
                     : prepare(snapshot, best, actor, reason);
         }
         Member member = group.members().get(targetName);
@@ -97,7 +98,7 @@ public final class SwitchoverInitiator {
                     + snapshot.describe(name, candidate));
         }
         String shardBlocker =
-                group.positionKind().electsPrimary() ? ShardRules.switchoverBlocker(snapshot, name) : null;
+                group.positionKind().electsPrimary() ? ShardElections.switchoverBlocker(snapshot, name) : null;
         if (shardBlocker != null) {
             return CommandOutcome.rejected(shardBlocker);
         }
@@ -131,7 +132,7 @@ public final class SwitchoverInitiator {
         boolean hasSpareReplica = primary != null
                 && !group.positionKind().electsPrimary()
                 && primary.report().syncReplicas() > group.requiredAcks();
-        String repointedReplica = !hasSpareReplica || TransitionRules.drainsToAllReplicas(snapshot, candidate)
+        String repointedReplica = !hasSpareReplica || TransitionEffects.drainsToAllReplicas(snapshot, candidate)
                 ? null
                 : snapshot.reachableReplicas().stream()
                         .map(Member::name)
@@ -149,13 +150,6 @@ public final class SwitchoverInitiator {
                 snapshot.timestampMillis());
     }
 
-    public static boolean isPrimaryHealthy(GroupSnapshot snapshot, Group group) {
-        ReceivedReport primary = snapshot.reportOf(group.primary());
-        return primary != null
-                && snapshot.isInState(ServerState.RUNNING, group.primary())
-                && primary.report().writableEpoch() == group.epoch();
-    }
-
     public static CommandOutcome rejectInProgress(Group group) {
         return CommandOutcome.rejected("a switch of group '" + group.name() + "' is in progress (hactl why "
                 + group.name() + " shows what it is waiting for)");
@@ -168,21 +162,6 @@ public final class SwitchoverInitiator {
 
     public static String outOfServiceMessage(Group group, String member) {
         return member + " is out of service (hactl unfence " + group.name() + " " + member + " --reason ... ends it)";
-    }
-
-    /** The promotion blockers of the reachable replicas, as a message suffix; empty if there are none. */
-    public static String describeIneligible(GroupSnapshot snapshot) {
-        List<String> reasons = new ArrayList<>();
-        for (Member replica : snapshot.reachableReplicas()) {
-            String addressProblem = EligibilityCheck.unconfirmedAddress(snapshot, replica.name());
-            String reason =
-                    addressProblem != null ? addressProblem : EligibilityCheck.promotionBlocker(snapshot, replica);
-            reason = reason != null ? reason : EligibilityCheck.policyExclusion(snapshot, replica);
-            if (reason != null) {
-                reasons.add(replica.name() + ": " + reason);
-            }
-        }
-        return reasons.isEmpty() ? "" : " (" + String.join("; ", reasons) + ")";
     }
 
     private SwitchoverInitiator() {}

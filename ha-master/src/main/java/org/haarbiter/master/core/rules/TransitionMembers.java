@@ -17,6 +17,7 @@ import org.haarbiter.common.model.ServerChange;
 import org.haarbiter.common.model.ServerChange.Method;
 import org.haarbiter.common.model.ServerChange.Purpose;
 import org.haarbiter.common.model.ServerState;
+import org.haarbiter.master.core.observed.DataState;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.MembershipStatus;
@@ -72,6 +73,11 @@ public final class TransitionMembers {
     /** The latest report of a member that is known to have reported. */
     public MemberReport report(String member) {
         return Objects.requireNonNull(snapshot.reportOf(member), member).report();
+    }
+
+    /** The state of the data of a member that is known to have reported. */
+    DataState data(String member) {
+        return Objects.requireNonNull(snapshot.reportOf(member), member).data();
     }
 
     /** The member's result of the task; null if it has not reported one. */
@@ -139,7 +145,7 @@ public final class TransitionMembers {
         if (snapshot.group() != null) {
             return snapshot.adopted().primary();
         }
-        SortedSet<String> roots = matching(member -> AdoptionRule.isRoot(report(member)));
+        SortedSet<String> roots = matching(member -> AdoptionCheck.isRoot(report(member)));
         return roots.size() == 1 ? roots.first() : "";
     }
 

@@ -85,11 +85,10 @@ public final class TransitionPlanner {
 
     private NextStep proceed() {
         Group group = snapshot.group();
-        if (group == null ? AdoptionRule.isPaused(snapshot) : snapshot.pause() != null) {
+        if (group == null ? AdoptionCheck.isPaused(snapshot) : snapshot.pause() != null) {
             return blocked("the group is paused");
         }
-        if (group != null
-                && !(group.phase() instanceof Phase.Steady && SwitchoverInitiator.isPrimaryHealthy(snapshot, group))) {
+        if (group != null && !(group.phase() instanceof Phase.Steady && snapshot.isPrimaryHealthy())) {
             return waiting(transition.assignment().description());
         }
         String error = members.error();
@@ -125,7 +124,7 @@ public final class TransitionPlanner {
             return restartReplica(replicasToRestart().first());
         }
         Verdict verdict =
-                AdoptionRule.checkRequested(snapshot, transition.request().actor(), false);
+                AdoptionCheck.checkRequested(snapshot, transition.request().actor(), false);
         if (verdict instanceof Verdict.Fire
                 && !members.needing(Method.CONFIG_FILE).isEmpty()) {
             // Before any failover is possible: a replaced primary must not restart writable.
@@ -139,7 +138,7 @@ public final class TransitionPlanner {
     private NextStep completeAdoption(Group group) {
         SortedSet<String> restarts = replicasToRestart();
         for (String member : restarts) {
-            // The former primary, which is kept from rejoining: see TransitionRules.mustRestartFirst.
+            // The former primary, which is kept from rejoining: see TransitionEffects.mustRestartFirst.
             if (group.member(member).status() == MembershipStatus.OUT_OF_SYNC) {
                 return members.report(member).sealedEpoch() == group.epoch()
                         ? restart(member)
@@ -170,7 +169,7 @@ public final class TransitionPlanner {
             return setAcksSuspended(false);
         }
         SortedSet<String> behind =
-                members.matching(member -> !members.report(member).historyComplete());
+                members.matching(member -> !members.data(member).isComplete());
         if (!behind.isEmpty()) {
             return waiting("waiting for " + behind.first() + " to catch up");
         }
@@ -301,7 +300,7 @@ public final class TransitionPlanner {
         }
         if (receiving.isEmpty()
                 || members.needing(Method.ONLINE).isEmpty()
-                || !members.matching(member -> AdoptionRule.isRoot(members.report(member)))
+                || !members.matching(member -> AdoptionCheck.isRoot(members.report(member)))
                         .isEmpty()) {
             return null;
         }
@@ -394,7 +393,7 @@ public final class TransitionPlanner {
         if (!(outcome.entry() instanceof SwitchEntries.PreparationStarted started)) {
             return blocked(outcome.message());
         }
-        boolean allReplicas = TransitionRules.drainsToAllReplicas(snapshot, started.candidate());
+        boolean allReplicas = TransitionEffects.drainsToAllReplicas(snapshot, started.candidate());
         for (String member : members.matching(name -> allReplicas || name.equals(started.candidate()))) {
             if (members.report(member).lagMillis() > CatchUpRules.MAX_LAG_MILLIS) {
                 return waiting("waiting for " + member + " to catch up");

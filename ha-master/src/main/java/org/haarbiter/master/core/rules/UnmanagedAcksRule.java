@@ -7,7 +7,7 @@ import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ReplicaConnections;
 import org.haarbiter.common.model.ReplicaConnections.Connection;
-import org.haarbiter.common.model.ServerState;
+import org.haarbiter.master.core.observed.CommitBarrier;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.observed.Timeouts;
@@ -69,20 +69,15 @@ final class UnmanagedAcksRule {
     /** True if W replicas have received a position that the primary reported after the last unmanaged client had left. */
     private static boolean replicasCaughtUp(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
-        ReceivedReport primary = snapshot.reportOf(group.primary());
+        ReceivedReport primary = snapshot.healthyPrimary();
         if (primary == null
                 || !(group.phase() instanceof Phase.Steady)
-                || !snapshot.isInState(ServerState.RUNNING, group.primary())
-                || primary.report().writableEpoch() != group.epoch()
-                || !primary.report().ackStatus().replicas().known()
-                || !snapshot.probedAfter(primary.since().syncReplicasNanos() + SETTLE_NANOS, primary)) {
+                || !primary.report().ackStatus().replicas().known()) {
             return false;
         }
-        long caughtUp = snapshot.reachableReplicas().stream()
-                .map(replica -> snapshot.reportOf(replica.name()))
-                .filter(replica -> replica != null
-                        && replica.report().receiving()
-                        && replica.received().covers(primary.logged()))
+        CommitBarrier barrier = snapshot.barrierSince(primary.since().syncReplicasNanos() + SETTLE_NANOS);
+        long caughtUp = snapshot.runningReplicas().stream()
+                .filter(replica -> replica.report().receiving() && barrier.isReachedBy(replica))
                 .count();
         return caughtUp >= group.requiredAcks();
     }
@@ -132,7 +127,7 @@ final class UnmanagedAcksRule {
         Group group = snapshot.adopted();
         ReceivedReport primary = snapshot.reportOf(group.primary());
         // A restarted primary is fenced, so its clients have acknowledged nothing.
-        if (primary == null || LosslessProof.wasRestarted(group, primary)) {
+        if (primary == null || primary.wasRestarted(group)) {
             return null;
         }
         ReplicaConnections replicas = primary.report().ackStatus().replicas();

@@ -4,6 +4,7 @@ import java.util.Collections;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import org.haarbiter.common.model.text.TextSanitizer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One audit log record, rendered from a committed entry.
@@ -15,7 +16,8 @@ import org.haarbiter.common.model.text.TextSanitizer;
  * @param kind the entry's kind, e.g. {@code switch-started}
  * @param actor the rule or the operator
  * @param message what happened and why
- * @param details evidence, positions and durations by name; duration keys end in {@code _micros}
+ * @param details evidence and positions by name
+ * @param facts what reports and metrics need of a switch; null if the event has none
  */
 public record AuditEvent(
         long index,
@@ -25,7 +27,8 @@ public record AuditEvent(
         String kind,
         String actor,
         String message,
-        SortedMap<String, String> details) {
+        SortedMap<String, String> details,
+        @Nullable SwitchFacts facts) {
     /**
      * Maximum total length of the message and details, in characters. Every master keeps
      * {@link ClusterState#MAX_RECENT_EVENTS} events in memory.
@@ -33,7 +36,7 @@ public record AuditEvent(
     private static final int MAX_LENGTH = 10_000;
 
     /**
-     * Values up to this length are never truncated, so names, numbers and durations stay intact however many there are.
+     * Values up to this length are never truncated, so names and numbers stay intact however many there are.
      */
     private static final int MIN_TRUNCATED_LENGTH = 200;
 
@@ -46,5 +49,23 @@ public record AuditEvent(
             copy.replaceAll((name, value) -> TextSanitizer.truncate(value, maxValueLength));
         }
         details = Collections.unmodifiableSortedMap(copy);
+    }
+
+    /** Creates an event without facts of a switch. */
+    public AuditEvent(
+            long index,
+            long timestampMillis,
+            String group,
+            long epoch,
+            String kind,
+            String actor,
+            String message,
+            SortedMap<String, String> details) {
+        this(index, timestampMillis, group, epoch, kind, actor, message, details, null);
+    }
+
+    /** The {@link #facts}, or {@link SwitchFacts#NONE}. */
+    public SwitchFacts switchFacts() {
+        return facts == null ? SwitchFacts.NONE : facts;
     }
 }

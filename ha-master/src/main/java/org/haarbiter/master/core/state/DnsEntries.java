@@ -21,29 +21,22 @@ public final class DnsEntries {
 
     /** The records of this epoch were verified on every authoritative server. */
     @LogEntry.Kind("dns-published")
-    public record DnsPublished(String group, long epoch, SortedMap<String, String> durations, long timestampMillis)
+    public record DnsPublished(String group, long epoch, SortedMap<String, Long> phaseMicros, long timestampMillis)
             implements AtEpoch {
         /** Copies the durations. */
         public DnsPublished {
-            durations = Collections.unmodifiableSortedMap(new TreeMap<>(durations));
+            phaseMicros = Collections.unmodifiableSortedMap(new TreeMap<>(phaseMicros));
         }
 
         @Override
-        public ClusterState applyTo(ClusterState state, long index) {
-            Group current = state.group(group);
-            if (current == null || current.epoch() != epoch || current.dns().publishedEpoch() >= epoch) {
-                return state;
+        public @Nullable GroupChange change(Group current, ClusterState state, long index) {
+            if (current.dns().publishedEpoch() >= epoch) {
+                return null;
             }
-            return state.with(
-                    current.withPublishedEpoch(epoch),
-                    event(
-                            index,
-                            this,
-                            epoch,
-                            SwitchStep.DNS_PUBLISHED.kind(),
-                            "arbiter",
-                            "every DNS server shows " + current.primary() + " as primary",
-                            durations));
+            return GroupChange.of(
+                            current.withPublishedEpoch(epoch),
+                            "every DNS server shows " + current.primary() + " as primary")
+                    .withFacts(null, null, phaseMicros);
         }
     }
 
@@ -58,21 +51,14 @@ public final class DnsEntries {
             String group, long epoch, long dnsEpoch, String actor, String reason, long timestampMillis)
             implements AtEpoch {
         @Override
-        public ClusterState applyTo(ClusterState state, long index) {
-            Group current = Entries.steadyGroup(state, group, epoch);
-            if (current == null || dnsEpoch <= epoch) {
-                return state;
+        public @Nullable GroupChange change(Group current, ClusterState state, long index) {
+            if (!current.phase().isSteady() || dnsEpoch <= epoch) {
+                return null;
             }
-            return state.with(
-                    current.withEpoch(dnsEpoch + 1, new Phase.Promoting("")),
-                    event(
-                            index,
-                            this,
-                            dnsEpoch + 1,
-                            "epoch-raised",
-                            actor,
-                            "DNS has epoch " + dnsEpoch + ": " + reason,
-                            new TreeMap<>()));
+            return GroupChange.of(
+                            current.withEpoch(dnsEpoch + 1, new Phase.Promoting("")),
+                            "DNS has epoch " + dnsEpoch + ": " + reason)
+                    .by(actor);
         }
     }
 

@@ -6,10 +6,6 @@ import org.jspecify.annotations.Nullable;
 
 /** Helpers that entries share when they are applied. */
 public final class Entries {
-    static String abortMessage(Group group, String cause) {
-        return "aborted, " + group.primary() + " stays primary: " + cause;
-    }
-
     static ClusterState applyPause(
             ClusterState state,
             LogEntry entry,
@@ -32,11 +28,7 @@ public final class Entries {
     /** The group if it is at this epoch and no switch is in progress; otherwise null. */
     static @Nullable Group steadyGroup(ClusterState state, String group, long epoch) {
         Group current = state.group(group);
-        return current != null
-                        && current.epoch() == epoch
-                        && (current.phase() instanceof Phase.Steady || current.phase() instanceof Phase.Drilling)
-                ? current
-                : null;
+        return current != null && current.epoch() == epoch && current.phase().isSteady() ? current : null;
     }
 
     static AuditEvent event(

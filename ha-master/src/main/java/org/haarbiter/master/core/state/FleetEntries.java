@@ -8,12 +8,16 @@ import java.util.Collections;
 import java.util.Objects;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 
 /** The log entries for pauses, downtimes, evacuations and other operator commands on a group, a site or the fleet. */
 public final class FleetEntries {
 
     /** The entries of this file that are an {@link LogEntry.AtAnyEpoch}. */
     sealed interface AtAnyEpoch extends LogEntry.AtAnyEpoch {}
+
+    /** The entries of this file that are an {@link LogEntry.OfGroup} at any epoch. */
+    sealed interface OfGroup extends LogEntry.OfGroup {}
 
     /**
      * Pauses automatic actions for a group, or for the fleet if the group is empty. Pausing again only changes the
@@ -51,46 +55,31 @@ public final class FleetEntries {
     @LogEntry.Kind("downtime-started")
     public record DowntimeStarted(
             String group, String member, String actor, String reason, long timestampMillis, long durationMillis)
-            implements AtAnyEpoch {
+            implements OfGroup {
         @Override
-        public ClusterState applyTo(ClusterState state, long index) {
-            Group current = state.group(group);
-            if (current == null || !current.members().containsKey(member) || member.equals(current.primary())) {
-                return state;
+        public @Nullable GroupChange change(Group current, ClusterState state, long index) {
+            if (!current.members().containsKey(member) || member.equals(current.primary())) {
+                return null;
             }
-            return state.with(
-                    current.withDowntime(
-                            member, new Pause(actor, reason, timestampMillis, timestampMillis + durationMillis)),
-                    event(
-                            index,
-                            this,
-                            current.epoch(),
-                            "downtime-started",
-                            actor,
-                            member + " is in downtime for at most " + durationMillis / 1_000 + " s: " + reason,
-                            details("member", member)));
+            Pause downtime = new Pause(actor, reason, timestampMillis, timestampMillis + durationMillis);
+            String message = member + " is in downtime for at most " + durationMillis / 1_000 + " s: " + reason;
+            return GroupChange.of(current.withDowntime(member, downtime), message, "member", member)
+                    .by(actor);
         }
     }
 
     /** Ends a member's downtime. */
     @LogEntry.Kind("downtime-ended")
     public record DowntimeEnded(String group, String member, String actor, String reason, long timestampMillis)
-            implements AtAnyEpoch {
+            implements OfGroup {
         @Override
-        public ClusterState applyTo(ClusterState state, long index) {
-            Group current = state.group(group);
-            return current == null || !current.maintenance().downtimes().containsKey(member)
-                    ? state
-                    : state.with(
-                            current.withDowntime(member, null),
-                            event(
-                                    index,
-                                    this,
-                                    current.epoch(),
-                                    "downtime-ended",
-                                    actor,
-                                    member + " is no longer in downtime: " + reason,
-                                    details("member", member)));
+        public @Nullable GroupChange change(Group current, ClusterState state, long index) {
+            if (!current.maintenance().downtimes().containsKey(member)) {
+                return null;
+            }
+            String message = member + " is no longer in downtime: " + reason;
+            return GroupChange.of(current.withDowntime(member, null), message, "member", member)
+                    .by(actor);
         }
     }
 
@@ -184,16 +173,14 @@ public final class FleetEntries {
     /** An operator has acknowledged the group's failovers, which clears the cooldown. */
     @LogEntry.Kind("failovers-acknowledged")
     public record FailoversAcknowledged(String group, String actor, String reason, long timestampMillis)
-            implements AtAnyEpoch {
+            implements OfGroup {
         @Override
-        public ClusterState applyTo(ClusterState state, long index) {
-            Group current = state.group(group);
-            if (current == null || current.history().consecutiveFailovers().count() == 0) {
-                return state;
+        public @Nullable GroupChange change(Group current, ClusterState state, long index) {
+            if (current.history().consecutiveFailovers().count() == 0) {
+                return null;
             }
-            return state.with(
-                    current.withConsecutiveFailovers(ConsecutiveFailovers.NONE),
-                    event(index, this, current.epoch(), "failovers-acknowledged", actor, reason, new TreeMap<>()));
+            return GroupChange.of(current.withConsecutiveFailovers(ConsecutiveFailovers.NONE), reason)
+                    .by(actor);
         }
     }
 

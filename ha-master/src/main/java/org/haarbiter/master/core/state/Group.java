@@ -8,6 +8,7 @@ import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Consumer;
+import org.haarbiter.common.model.DataLoss;
 import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.position.Position;
@@ -29,6 +30,7 @@ import org.jspecify.annotations.Nullable;
  * @param history the state from earlier epochs that is still relevant
  * @param dns the inputs of the group's DNS records, other than its primary
  * @param pendingHooks the switches for which a hook may still have to be run
+ * @param unfinishedSwitch null unless a switch has started, and no primary has been writable since
  */
 public record Group(
         String name,
@@ -42,7 +44,8 @@ public record Group(
         Maintenance maintenance,
         History history,
         DnsState dns,
-        PendingHooks pendingHooks) {
+        PendingHooks pendingHooks,
+        @Nullable UnfinishedSwitch unfinishedSwitch) {
 
     /** Copies the collections. */
     public Group {
@@ -541,9 +544,13 @@ public record Group(
         return with(builder -> builder.writerHistory = newWriterHistory);
     }
 
-    /** See {@link WriterHistory#withoutProof}. */
-    Group withoutProof() {
-        return withWriterHistory(history.writerHistory().withoutProof(members.keySet()));
+    Group withUnfinishedSwitch(@Nullable UnfinishedSwitch unfinished) {
+        return with(builder -> builder.unfinishedSwitch = unfinished);
+    }
+
+    /** What the switches since the last writable primary may have lost. */
+    public DataLoss lossSoFar() {
+        return unfinishedSwitch == null ? DataLoss.NONE : unfinishedSwitch.loss();
     }
 
     Group withActiveWriter(String member) {
@@ -555,7 +562,7 @@ public record Group(
 
     /** The position beyond which this member's GTIDs may have been reused for other transactions; null if none has. See {@link Fork}. */
     public @Nullable Position reusedBeyond(String member) {
-        Fork fork = history.writerHistory().forks().get(member);
+        Fork fork = history.writerHistory().divergenceOf(member).fork();
         return fork != null && fork.reused() ? positionKind.parse(fork.position()) : null;
     }
 

@@ -32,6 +32,9 @@ final class GroupBuilder {
     PendingHooks pendingHooks;
     MembershipHistory membership;
 
+    @Nullable
+    UnfinishedSwitch unfinishedSwitch;
+
     GroupBuilder(Group original) {
         this.original = original;
         this.policy = original.policy();
@@ -54,6 +57,7 @@ final class GroupBuilder {
         this.overrides = original.maintenance().overrides();
         this.writerHistory = original.history().writerHistory();
         this.pendingHooks = original.pendingHooks();
+        this.unfinishedSwitch = original.unfinishedSwitch();
         this.membership = original.history().membership();
     }
 
@@ -71,6 +75,7 @@ final class GroupBuilder {
                 new Group.Maintenance(pause, downtimes, overrides),
                 new Group.History(consecutiveFailovers, writerHistory, membership),
                 new Group.DnsState(classes, serving, publishedEpoch),
-                pendingHooks);
+                pendingHooks,
+                unfinishedSwitch);
     }
 }

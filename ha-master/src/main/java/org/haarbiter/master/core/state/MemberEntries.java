@@ -23,6 +23,9 @@ public final class MemberEntries {
     /** The entries of this file that are an {@link LogEntry.AtAnyEpoch}. */
     sealed interface AtAnyEpoch extends LogEntry.AtAnyEpoch {}
 
+    /** The entries of this file that are an {@link LogEntry.OfGroup} at any epoch. */
+    sealed interface OfGroup extends LogEntry.OfGroup {}
+
     /**
      * A group is adopted: its topology was unambiguous, or an operator named the primary.
      *
@@ -129,7 +132,8 @@ public final class MemberEntries {
                             classes,
                             ServingMembers.ofAll(new TreeSet<>(members.keySet())),
                             outdated == null ? 0 : outdated.dns().publishedEpoch()),
-                    PendingHooks.NONE);
+                    PendingHooks.NONE,
+                    null);
             return state.withAdopted(
                     adopted,
                     event(
@@ -285,25 +289,18 @@ public final class MemberEntries {
         }
 
         @Override
-        public ClusterState applyTo(ClusterState state, long index) {
-            Group current = steadyGroup(state, group, epoch);
-            if (current == null || member.name().equals(current.primary())) {
-                return state;
+        public @Nullable GroupChange change(Group current, ClusterState state, long index) {
+            if (!current.phase().isSteady() || member.name().equals(current.primary())) {
+                return null;
             }
             boolean known = current.members().containsKey(member.name());
-            return state.with(
-                    current.withMember(member.withStatus(MembershipStatus.IN_SYNC))
-                            .withWriterHistory(current.history().writerHistory().withJoined(member.name())),
-                    event(
-                            index,
-                            this,
-                            epoch,
-                            known ? "member-rejoined" : "member-joined",
-                            "arbiter",
-                            member.name()
-                                    + (known ? " has rejoined as a replica" : " is a new replica")
-                                    + (removedTransactions.isEmpty() ? "" : "; " + removedTransactions),
-                            details("member", member.name(), "evidence", evidence)));
+            Group next = current.withMember(member.withStatus(MembershipStatus.IN_SYNC))
+                    .withWriterHistory(current.history().writerHistory().withJoined(member.name()));
+            String message = member.name()
+                    + (known ? " has rejoined as a replica" : " is a new replica")
+                    + (removedTransactions.isEmpty() ? "" : "; " + removedTransactions);
+            return GroupChange.of(next, message, "member", member.name(), "evidence", evidence)
+                    .withKind(known ? "member-rejoined" : "member-joined");
         }
     }
 
@@ -315,21 +312,15 @@ public final class MemberEntries {
     public record MemberOutOfSync(String group, long epoch, String member, String evidence, long timestampMillis)
             implements AtEpoch {
         @Override
-        public ClusterState applyTo(ClusterState state, long index) {
-            Group current = steadyGroup(state, group, epoch);
-            if (current == null || !current.members().containsKey(member) || member.equals(current.primary())) {
-                return state;
+        public @Nullable GroupChange change(Group current, ClusterState state, long index) {
+            if (!current.phase().isSteady()
+                    || !current.members().containsKey(member)
+                    || member.equals(current.primary())) {
+                return null;
             }
-            return state.with(
-                    current.withMember(current.member(member).withStatus(MembershipStatus.OUT_OF_SYNC)),
-                    event(
-                            index,
-                            this,
-                            epoch,
-                            "member-out-of-sync",
-                            "arbiter",
-                            member + " is out of sync and no longer counts as a sync replica",
-                            details("member", member, "evidence", evidence)));
+            Group next = current.withMember(current.member(member).withStatus(MembershipStatus.OUT_OF_SYNC));
+            String message = member + " is out of sync and no longer counts as a sync replica";
+            return GroupChange.of(next, message, "member", member, "evidence", evidence);
         }
     }
 
@@ -350,24 +341,16 @@ public final class MemberEntries {
             long timestampMillis)
             implements AtEpoch {
         @Override
-        public ClusterState applyTo(ClusterState state, long index) {
-            Group current = steadyGroup(state, group, epoch);
-            if (current == null
+        public @Nullable GroupChange change(Group current, ClusterState state, long index) {
+            if (!current.phase().isSteady()
                     || !current.members().containsKey(member)
                     || member.equals(current.primary())
                     || current.pinnedMembers().contains(member)) {
-                return state;
+                return null;
             }
-            return state.with(
-                    current.withoutMember(member, minPosition),
-                    event(
-                            index,
-                            this,
-                            epoch,
-                            "member-removed",
-                            actor,
-                            member + " is no longer a member: " + reason,
-                            details("member", member)));
+            String message = member + " is no longer a member: " + reason;
+            return GroupChange.of(current.withoutMember(member, minPosition), message, "member", member)
+                    .by(actor);
         }
     }
 
@@ -388,7 +371,7 @@ public final class MemberEntries {
     @LogEntry.Kind("addresses-confirmed")
     public record AddressesConfirmed(
             String group, SortedMap<String, Move> moves, String actor, String reason, long timestampMillis)
-            implements AtAnyEpoch {
+            implements OfGroup {
         /** Copies the moves. */
         public AddressesConfirmed {
             moves = Collections.unmodifiableSortedMap(new TreeMap<>(moves));
@@ -402,23 +385,20 @@ public final class MemberEntries {
         }
 
         @Override
-        public ClusterState applyTo(ClusterState state, long index) {
-            Group changed = state.group(group);
-            if (changed == null) {
-                return state;
-            }
+        public @Nullable GroupChange change(Group current, ClusterState state, long index) {
+            Group changed = current;
             TreeMap<String, String> details = new TreeMap<>();
             for (Map.Entry<String, Move> entry : moves.entrySet()) {
                 Member member = changed.members().get(entry.getKey());
                 if (member == null || !member.address().equals(entry.getValue().from())) {
-                    return state;
+                    return null;
                 }
                 changed = changed.withAddress(member, entry.getValue().to());
                 details.put("address_" + member.name(), entry.getValue().toString());
             }
-            String text = "address changed: " + describe() + ": " + reason;
-            return state.with(
-                    changed, event(index, this, changed.epoch(), "addresses-confirmed", actor, text, details));
+            return GroupChange.of(changed, "address changed: " + describe() + ": " + reason)
+                    .by(actor)
+                    .withDetails(details);
         }
     }
 
@@ -456,39 +436,28 @@ public final class MemberEntries {
         }
 
         @Override
-        public ClusterState applyTo(ClusterState state, long index) {
-            Group current = steadyGroup(state, group, epoch);
-            Member known = current == null ? null : current.members().getOrDefault(member, newMember);
-            if (current == null
+        public @Nullable GroupChange change(Group current, ClusterState state, long index) {
+            Member known = current.members().getOrDefault(member, newMember);
+            if (!current.phase().isSteady()
                     || known == null
                     || known.status() != MembershipStatus.OUT_OF_SYNC
                     || member.equals(current.primary())) {
-                return state;
+                return null;
             }
             // The leader does not order the entries of different groups, or those of the fleet, with each other.
             if (limits != null
                     && (AutoRebuild.slotsInUse(state) >= limits.maxConcurrent()
                             || state.fleetPause() != null
                             || state.changes().freezeAt(timestampMillis) != null)) {
-                return state;
+                return null;
             }
-            TreeMap<String, String> details = new TreeMap<>(evidence);
-            details.put("member", member);
-            details.put("donor", donor);
-            return state.with(
-                    current.withMember(
-                            limits == null
-                                    ? known.withDonor(donor)
-                                    : known.withAutoRebuild(
-                                            nextAttempt(known.autoRebuild(), limits.maxMibPerSecond()))),
-                    event(
-                            index,
-                            this,
-                            epoch,
-                            "rebuild-started",
-                            actor,
-                            member + " is being rebuilt from " + donor + ": " + reason,
-                            details));
+            Member rebuilt = limits == null
+                    ? known.withDonor(donor)
+                    : known.withAutoRebuild(nextAttempt(known.autoRebuild(), limits.maxMibPerSecond()));
+            String message = member + " is being rebuilt from " + donor + ": " + reason;
+            return GroupChange.of(current.withMember(rebuilt), message, "member", member, "donor", donor)
+                    .by(actor)
+                    .withDetails(evidence);
         }
 
         private AutoRebuild nextAttempt(@Nullable AutoRebuild last, int maxMibPerSecond) {
@@ -515,24 +484,18 @@ public final class MemberEntries {
             String group, long epoch, String member, boolean failed, String cause, long timestampMillis)
             implements AtEpoch {
         @Override
-        public ClusterState applyTo(ClusterState state, long index) {
-            Group current = state.group(group);
-            AutoRebuild rebuild = autoRebuild(current, epoch, member);
-            if (current == null || rebuild == null || rebuild.stage() != AutoRebuild.Stage.RUNNING) {
-                return state;
+        public @Nullable GroupChange change(Group current, ClusterState state, long index) {
+            AutoRebuild rebuild = autoRebuild(current, member);
+            if (rebuild == null || rebuild.stage() != AutoRebuild.Stage.RUNNING) {
+                return null;
             }
             AutoRebuild stopping = rebuild.withStage(AutoRebuild.Stage.STOPPING);
-            return state.with(
-                    current.withMember(current.member(member)
-                            .withAutoRebuild(failed ? stopping.withFailure(cause, timestampMillis) : stopping)),
-                    event(
-                            index,
-                            this,
-                            epoch,
-                            failed ? "rebuild-failed" : "rebuild-stopped",
-                            "arbiter",
-                            "the automatic rebuild of " + member + (failed ? " has failed: " : " is stopped: ") + cause,
-                            details("member", member)));
+            Group next = current.withMember(current.member(member)
+                    .withAutoRebuild(failed ? stopping.withFailure(cause, timestampMillis) : stopping));
+            String message =
+                    "the automatic rebuild of " + member + (failed ? " has failed: " : " is stopped: ") + cause;
+            return GroupChange.of(next, message, "member", member)
+                    .withKind(failed ? "rebuild-failed" : "rebuild-stopped");
         }
     }
 
@@ -541,29 +504,19 @@ public final class MemberEntries {
     public record RebuildEnded(String group, long epoch, String member, String evidence, long timestampMillis)
             implements AtEpoch {
         @Override
-        public ClusterState applyTo(ClusterState state, long index) {
-            Group current = state.group(group);
-            AutoRebuild rebuild = autoRebuild(current, epoch, member);
-            if (current == null || rebuild == null || rebuild.stage() != AutoRebuild.Stage.STOPPING) {
-                return state;
+        public @Nullable GroupChange change(Group current, ClusterState state, long index) {
+            AutoRebuild rebuild = autoRebuild(current, member);
+            if (rebuild == null || rebuild.stage() != AutoRebuild.Stage.STOPPING) {
+                return null;
             }
-            return state.with(
-                    current.withMember(
-                            current.member(member).withAutoRebuild(rebuild.withStage(AutoRebuild.Stage.ENDED))),
-                    event(
-                            index,
-                            this,
-                            epoch,
-                            "rebuild-ended",
-                            "arbiter",
-                            "the rebuild slot of " + member + " is free: " + evidence,
-                            details("member", member)));
+            Group next = current.withMember(
+                    current.member(member).withAutoRebuild(rebuild.withStage(AutoRebuild.Stage.ENDED)));
+            return GroupChange.of(next, "the rebuild slot of " + member + " is free: " + evidence, "member", member);
         }
     }
 
-    private static @Nullable AutoRebuild autoRebuild(@Nullable Group group, long epoch, String member) {
-        Member known =
-                group == null || group.epoch() != epoch ? null : group.members().get(member);
+    private static @Nullable AutoRebuild autoRebuild(Group group, String member) {
+        Member known = group.members().get(member);
         return known == null ? null : known.autoRebuild();
     }
 
@@ -576,45 +529,31 @@ public final class MemberEntries {
             String group, long epoch, String member, String actor, String reason, long timestampMillis)
             implements AtEpoch {
         @Override
-        public ClusterState applyTo(ClusterState state, long index) {
-            Group current = steadyGroup(state, group, epoch);
-            if (current == null || !current.members().containsKey(member) || member.equals(current.primary())) {
-                return state;
+        public @Nullable GroupChange change(Group current, ClusterState state, long index) {
+            if (!current.phase().isSteady()
+                    || !current.members().containsKey(member)
+                    || member.equals(current.primary())) {
+                return null;
             }
             OperatorOverrides.Fenced fenced = new OperatorOverrides.Fenced(actor, reason, timestampMillis);
-            return state.with(
-                    current.withOverrides(current.maintenance().overrides().withFenced(member, fenced)),
-                    event(
-                            index,
-                            this,
-                            epoch,
-                            "member-fenced",
-                            actor,
-                            member + " is out of service: " + reason,
-                            details("member", member)));
+            Group next = current.withOverrides(current.maintenance().overrides().withFenced(member, fenced));
+            return GroupChange.of(next, member + " is out of service: " + reason, "member", member)
+                    .by(actor);
         }
     }
 
     /** An operator has returned a member to service. */
     @LogEntry.Kind("member-unfenced")
     public record MemberUnfenced(String group, String member, String actor, String reason, long timestampMillis)
-            implements AtAnyEpoch {
+            implements OfGroup {
         @Override
-        public ClusterState applyTo(ClusterState state, long index) {
-            Group current = state.group(group);
-            if (current == null || !current.isOutOfService(member)) {
-                return state;
+        public @Nullable GroupChange change(Group current, ClusterState state, long index) {
+            if (!current.isOutOfService(member)) {
+                return null;
             }
-            return state.with(
-                    current.withOverrides(current.maintenance().overrides().withFenced(member, null)),
-                    event(
-                            index,
-                            this,
-                            current.epoch(),
-                            "member-unfenced",
-                            actor,
-                            member + " may return to service: " + reason,
-                            details("member", member)));
+            Group next = current.withOverrides(current.maintenance().overrides().withFenced(member, null));
+            return GroupChange.of(next, member + " may return to service: " + reason, "member", member)
+                    .by(actor);
         }
     }
 

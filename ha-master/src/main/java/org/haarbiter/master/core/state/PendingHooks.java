@@ -3,6 +3,7 @@ package org.haarbiter.master.core.state;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.UnaryOperator;
+import org.haarbiter.common.model.Proof;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -11,11 +12,10 @@ import org.jspecify.annotations.Nullable;
  *
  * @param switches the switches, oldest first; only the last can be in progress. Without hooks the list is empty, except
  *     during a switch and after a switchover that was aborted during its preparation
- * @param outage the outage that a switch has started and no writable primary has ended yet; null if there is none
  */
-public record PendingHooks(List<Switch> switches, @Nullable WriteOutage outage) {
+public record PendingHooks(List<Switch> switches) {
     /** No switches. */
-    public static final PendingHooks NONE = new PendingHooks(List.of(), null);
+    public static final PendingHooks NONE = new PendingHooks(List.of());
 
     /**
      * The maximum number of switches kept; the oldest are dropped. More accumulate only if a hook was removed from the
@@ -87,8 +87,13 @@ public record PendingHooks(List<Switch> switches, @Nullable WriteOutage outage) 
      * @param index the index of the log entry that ended the switch
      * @param completed true if the new primary is writable; false if the switch was aborted
      * @param reason the message of the last step
+     * @param proof the proof of the new primary's selection; null if the switch was aborted
      */
-    public record End(long index, boolean completed, String reason) {}
+    public record End(
+            long index,
+            boolean completed,
+            String reason,
+            @Nullable Proof proof) {}
 
     /** Copies the list. */
     public PendingHooks {
@@ -109,7 +114,7 @@ public record PendingHooks(List<Switch> switches, @Nullable WriteOutage outage) 
         List<Switch> retained = new ArrayList<>(switches);
         retained.removeIf(item -> item.end() == null);
         retained.add(next);
-        return new PendingHooks(retained.subList(Math.max(0, retained.size() - MAX_SWITCHES), retained.size()), outage);
+        return new PendingHooks(retained.subList(Math.max(0, retained.size() - MAX_SWITCHES), retained.size()));
     }
 
     /** Starts the prepared switch, or the given switch if none was prepared. */
@@ -117,10 +122,6 @@ public record PendingHooks(List<Switch> switches, @Nullable WriteOutage outage) 
         Switch active = inProgress();
         boolean prepared = active != null && active.switchover() && !active.started() && unprepared.switchover();
         return with(active != null && prepared ? active.started(unprepared.hookAfter()) : unprepared);
-    }
-
-    PendingHooks withOutage(@Nullable WriteOutage newOutage) {
-        return new PendingHooks(switches, newOutage);
     }
 
     PendingHooks withCandidate(String candidate) {
@@ -136,7 +137,7 @@ public record PendingHooks(List<Switch> switches, @Nullable WriteOutage outage) 
                 map(item -> item.end() == null ? item.withEnd(end) : item).switches());
         // The pre-switch hook may finish after an aborted preparation, and its effects may have to be undone.
         retained.removeIf(item -> !item.hookAfter() && (item.started() || end.completed()));
-        return new PendingHooks(retained, outage);
+        return new PendingHooks(retained);
     }
 
     /**
@@ -147,11 +148,11 @@ public record PendingHooks(List<Switch> switches, @Nullable WriteOutage outage) 
     PendingHooks withHookFinished(long index) {
         List<Switch> remaining = new ArrayList<>(switches);
         remaining.removeIf(item -> item.end() != null && item.end().index() == index);
-        return new PendingHooks(remaining, outage)
+        return new PendingHooks(remaining)
                 .map(item -> item.index() == index && !item.started() ? item.withHookAfter() : item);
     }
 
     private PendingHooks map(UnaryOperator<Switch> change) {
-        return new PendingHooks(switches.stream().map(change).toList(), outage);
+        return new PendingHooks(switches.stream().map(change).toList());
     }
 }

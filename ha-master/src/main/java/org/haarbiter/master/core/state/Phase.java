@@ -3,6 +3,7 @@ package org.haarbiter.master.core.state;
 import java.util.Collections;
 import java.util.SortedSet;
 import java.util.TreeSet;
+import org.haarbiter.common.model.Proof;
 import org.haarbiter.common.model.ShardStatus;
 import org.haarbiter.common.model.TargetRole;
 import org.jspecify.annotations.Nullable;
@@ -30,6 +31,11 @@ public sealed interface Phase {
             case SEALING, DRAINING, ELECTING -> true;
             case STEADY, DRILLING, PREPARING, PROMOTING -> false;
         };
+    }
+
+    /** True if no switch is in progress or being prepared. */
+    default boolean isSteady() {
+        return kind() == Kind.STEADY || kind() == Kind.DRILLING;
     }
 
     /** No switch is in progress. */
@@ -79,7 +85,7 @@ public sealed interface Phase {
      * @param proof why a member with that position may be promoted. It is logged because the replicas are unsealed
      *     meanwhile, so it could not be repeated if one of them failed
      */
-    record CatchUp(String donor, String position, SortedSet<String> replicas, String proof) {
+    record CatchUp(String donor, String position, SortedSet<String> replicas, Proof proof) {
 
         /** Copies the replicas. */
         public CatchUp {

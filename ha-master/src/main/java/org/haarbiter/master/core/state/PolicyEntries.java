@@ -1,13 +1,9 @@
 package org.haarbiter.master.core.state;
 
-import static org.haarbiter.master.core.state.Entries.details;
-import static org.haarbiter.master.core.state.Entries.event;
-import static org.haarbiter.master.core.state.Entries.steadyGroup;
-
 import java.util.Collections;
 import java.util.SortedSet;
-import java.util.TreeMap;
 import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
 
 /** The log entries about a group's guarantees: its policy, its required acks, and its primary's lease peers. */
 public final class PolicyEntries {
@@ -24,22 +20,13 @@ public final class PolicyEntries {
     public record RequiredAcksChanged(String group, long epoch, int requiredAcks, String evidence, long timestampMillis)
             implements AtEpoch {
         @Override
-        public ClusterState applyTo(ClusterState state, long index) {
-            Group current = steadyGroup(state, group, epoch);
-            if (current == null) {
-                return state;
+        public @Nullable GroupChange change(Group current, ClusterState state, long index) {
+            if (!current.phase().isSteady()) {
+                return null;
             }
-            return state.with(
-                    current.withRequiredAcks(requiredAcks),
-                    event(
-                            index,
-                            this,
-                            epoch,
-                            "required-acks-changed",
-                            "arbiter",
-                            current.positionKind().describeAcks(requiredAcks) + " (before: " + current.requiredAcks()
-                                    + ")",
-                            details("evidence", evidence)));
+            String message =
+                    current.positionKind().describeAcks(requiredAcks) + " (before: " + current.requiredAcks() + ")";
+            return GroupChange.of(current.withRequiredAcks(requiredAcks), message, "evidence", evidence);
         }
     }
 
@@ -50,23 +37,14 @@ public final class PolicyEntries {
     @LogEntry.Kind("degraded")
     public record Degraded(String group, long epoch, String evidence, long timestampMillis) implements AtEpoch {
         @Override
-        public ClusterState applyTo(ClusterState state, long index) {
-            Group current = steadyGroup(state, group, epoch);
-            if (current == null) {
-                return state;
+        public @Nullable GroupChange change(Group current, ClusterState state, long index) {
+            if (!current.phase().isSteady()) {
+                return null;
             }
-            return state.with(
-                    current.withRequiredAcks(0),
-                    event(
-                            index,
-                            this,
-                            epoch,
-                            "degraded",
-                            "arbiter",
-                            current.positionKind().maxRequiredAcks() > 0
-                                    ? "commits continue without acknowledgement; automatic failover is disabled until they wait for acks again"
-                                    : "writes continue without any replica; automatic failover is disabled until one is attached again",
-                            details("evidence", evidence)));
+            String message = current.positionKind().maxRequiredAcks() > 0
+                    ? "commits continue without acknowledgement; automatic failover is disabled until they wait for acks again"
+                    : "writes continue without any replica; automatic failover is disabled until one is attached again";
+            return GroupChange.of(current.withRequiredAcks(0), message, "evidence", evidence);
         }
     }
 
@@ -81,14 +59,8 @@ public final class PolicyEntries {
     public record UnmanagedAcksChanged(String group, long epoch, String clients, String evidence, long timestampMillis)
             implements AtEpoch {
         @Override
-        public ClusterState applyTo(ClusterState state, long index) {
-            Group current = state.group(group);
-            if (current == null || current.epoch() != epoch) {
-                return state;
-            }
-            return state.with(
-                    current.withUnmanagedAcks(clients),
-                    event(index, this, epoch, "unmanaged-acks-changed", "arbiter", evidence, new TreeMap<>()));
+        public GroupChange change(Group current, ClusterState state, long index) {
+            return GroupChange.of(current.withUnmanagedAcks(clients), evidence);
         }
     }
 
@@ -102,14 +74,8 @@ public final class PolicyEntries {
     public record CommitsCancelled(String group, long epoch, String position, String evidence, long timestampMillis)
             implements AtEpoch {
         @Override
-        public ClusterState applyTo(ClusterState state, long index) {
-            Group current = state.group(group);
-            if (current == null || current.epoch() != epoch) {
-                return state;
-            }
-            return state.with(
-                    current.withMinPositionCovering(position),
-                    event(index, this, epoch, "commits-cancelled", "arbiter", evidence, new TreeMap<>()));
+        public GroupChange change(Group current, ClusterState state, long index) {
+            return GroupChange.of(current.withMinPositionCovering(position), evidence);
         }
     }
 
@@ -119,22 +85,13 @@ public final class PolicyEntries {
             String group, long epoch, Policy policy, String actor, String reason, long timestampMillis)
             implements AtEpoch {
         @Override
-        public ClusterState applyTo(ClusterState state, long index) {
-            Group current = steadyGroup(state, group, epoch);
-            if (current == null) {
-                return state;
+        public @Nullable GroupChange change(Group current, ClusterState state, long index) {
+            if (!current.phase().isSteady()) {
+                return null;
             }
-            return state.with(
-                    current.withPolicy(policy),
-                    event(
-                            index,
-                            this,
-                            epoch,
-                            "policy-changed",
-                            actor,
-                            policy.describe(current.positionKind()) + " (before: "
-                                    + current.policy().describe(current.positionKind()) + "): " + reason,
-                            new TreeMap<>()));
+            String message = policy.describe(current.positionKind()) + " (before: "
+                    + current.policy().describe(current.positionKind()) + "): " + reason;
+            return GroupChange.of(current.withPolicy(policy), message).by(actor);
         }
     }
 
@@ -151,23 +108,14 @@ public final class PolicyEntries {
         }
 
         @Override
-        public ClusterState applyTo(ClusterState state, long index) {
-            Group current = steadyGroup(state, group, epoch);
-            if (current == null || current.peers().equals(peers)) {
-                return state;
+        public @Nullable GroupChange change(Group current, ClusterState state, long index) {
+            if (!current.phase().isSteady() || current.peers().equals(peers)) {
+                return null;
             }
             String names = String.join(", ", peers);
-            return state.with(
-                    current.withPeers(peers),
-                    event(
-                            index,
-                            this,
-                            epoch,
-                            "peers-changed",
-                            "arbiter",
-                            "if quorum is lost, " + current.primary() + " stays writable while the agents of " + names
-                                    + " renew its lease",
-                            details("peers", names)));
+            String message = "if quorum is lost, " + current.primary() + " stays writable while the agents of " + names
+                    + " renew its lease";
+            return GroupChange.of(current.withPeers(peers), message, "peers", names);
         }
     }
 }

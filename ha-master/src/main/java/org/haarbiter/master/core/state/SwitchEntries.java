@@ -1,9 +1,6 @@
 package org.haarbiter.master.core.state;
 
-import static org.haarbiter.master.core.state.Entries.abortMessage;
 import static org.haarbiter.master.core.state.Entries.details;
-import static org.haarbiter.master.core.state.Entries.event;
-import static org.haarbiter.master.core.state.Entries.steadyGroup;
 
 import java.util.Collections;
 import java.util.List;
@@ -12,6 +9,8 @@ import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import org.haarbiter.common.model.DataLoss;
+import org.haarbiter.common.model.Proof;
 import org.haarbiter.common.model.position.Position;
 import org.jspecify.annotations.Nullable;
 
@@ -21,29 +20,20 @@ public final class SwitchEntries {
     /** The entries of this file that are an {@link LogEntry.AtEpoch}. */
     sealed interface AtEpoch extends LogEntry.AtEpoch {}
 
-    /** The entries of this file that are an {@link LogEntry.AtAnyEpoch}. */
-    sealed interface AtAnyEpoch extends LogEntry.AtAnyEpoch {}
+    /** The entries of this file that are an {@link LogEntry.OfGroup} at any epoch. */
+    sealed interface OfGroup extends LogEntry.OfGroup {}
 
     /** An operator has scheduled a switchover. */
     @LogEntry.Kind("switchover-scheduled")
     public record SwitchoverScheduled(String group, OperatorOverrides.Scheduled schedule, long timestampMillis)
-            implements AtAnyEpoch {
+            implements OfGroup {
         @Override
-        public ClusterState applyTo(ClusterState state, long index) {
-            Group current = state.group(group);
-            return current == null
-                    ? state
-                    : state.with(
+        public GroupChange change(Group current, ClusterState state, long index) {
+            return GroupChange.of(
                             current.withOverrides(
                                     current.maintenance().overrides().withSwitchover(schedule)),
-                            event(
-                                    index,
-                                    this,
-                                    current.epoch(),
-                                    "switchover-scheduled",
-                                    schedule.actor(),
-                                    schedule.describe() + ": " + schedule.reason(),
-                                    new TreeMap<>()));
+                            schedule.describe() + ": " + schedule.reason())
+                    .by(schedule.actor());
         }
     }
 
@@ -54,25 +44,19 @@ public final class SwitchEntries {
      */
     @LogEntry.Kind("switchover-unscheduled")
     public record SwitchoverUnscheduled(String group, long atMillis, String actor, String reason, long timestampMillis)
-            implements AtAnyEpoch {
+            implements OfGroup {
         @Override
-        public ClusterState applyTo(ClusterState state, long index) {
-            Group current = state.group(group);
+        public @Nullable GroupChange change(Group current, ClusterState state, long index) {
             OperatorOverrides.Scheduled schedule =
-                    current == null ? null : current.maintenance().overrides().switchover();
-            return current == null || schedule == null || schedule.atMillis() != atMillis
-                    ? state
-                    : state.with(
+                    current.maintenance().overrides().switchover();
+            if (schedule == null || schedule.atMillis() != atMillis) {
+                return null;
+            }
+            return GroupChange.of(
                             current.withOverrides(
                                     current.maintenance().overrides().withSwitchover(null)),
-                            event(
-                                    index,
-                                    this,
-                                    current.epoch(),
-                                    "switchover-unscheduled",
-                                    actor,
-                                    "the " + schedule.describe() + " is cancelled: " + reason,
-                                    new TreeMap<>()));
+                            "the " + schedule.describe() + " is cancelled: " + reason)
+                    .by(actor);
         }
     }
 
@@ -100,10 +84,9 @@ public final class SwitchEntries {
         }
 
         @Override
-        public ClusterState applyTo(ClusterState state, long index) {
-            Group current = steadyGroup(state, group, epoch);
-            if (current == null || !current.members().containsKey(candidate)) {
-                return state;
+        public @Nullable GroupChange change(Group current, ClusterState state, long index) {
+            if (!current.phase().isSteady() || !current.members().containsKey(candidate)) {
+                return null;
             }
             TreeMap<String, String> details = new TreeMap<>();
             details.put("candidate", candidate);
@@ -119,11 +102,10 @@ public final class SwitchEntries {
                     : current.maintenance().overrides();
             PendingHooks.Switch prepared = new PendingHooks.Switch(
                     index, epoch + 1, true, false, false, current.primary(), candidate, actor, reason, false, null);
-            return state.with(
-                    current.withPhase(new Phase.Preparing(candidate, repointedReplica, actor, reason, drill))
-                            .withOverrides(overrides)
-                            .withPendingHooks(current.pendingHooks().with(prepared)),
-                    event(index, this, epoch, "preparation-started", actor, reason, details));
+            Group next = current.withPhase(new Phase.Preparing(candidate, repointedReplica, actor, reason, drill))
+                    .withOverrides(overrides)
+                    .withPendingHooks(current.pendingHooks().with(prepared));
+            return GroupChange.of(next, reason).by(actor).withDetails(details);
         }
     }
 
@@ -131,17 +113,8 @@ public final class SwitchEntries {
     @LogEntry.Kind("preparation-aborted")
     public record PreparationAborted(String group, long epoch, String cause, long timestampMillis) implements AtEpoch {
         @Override
-        public ClusterState applyTo(ClusterState state, long index) {
-            Group current = state.group(group);
-            if (current == null || current.epoch() != epoch || !(current.phase() instanceof Phase.Preparing)) {
-                return state;
-            }
-            String message = abortMessage(current, cause);
-            return state.with(
-                    current.withPhase(new Phase.Steady())
-                            .withPendingHooks(
-                                    current.pendingHooks().withEnded(new PendingHooks.End(index, false, message))),
-                    event(index, this, epoch, "preparation-aborted", "arbiter", message, new TreeMap<>()));
+        public @Nullable GroupChange change(Group current, ClusterState state, long index) {
+            return current.phase() instanceof Phase.Preparing ? abort(current, new Phase.Steady(), cause, index) : null;
         }
     }
 
@@ -150,20 +123,13 @@ public final class SwitchEntries {
     public record DrillStarted(String group, long epoch, String actor, String reason, long timestampMillis)
             implements AtEpoch {
         @Override
-        public ClusterState applyTo(ClusterState state, long index) {
-            Group current = state.group(group);
-            return current == null || current.epoch() != epoch || !(current.phase() instanceof Phase.Steady)
-                    ? state
-                    : state.with(
-                            current.withPhase(new Phase.Drilling()),
-                            event(
-                                    index,
-                                    this,
-                                    epoch,
-                                    "drill-started",
-                                    actor,
-                                    "killing the server of " + current.primary() + " for a drill: " + reason,
-                                    details("member", current.primary())));
+        public @Nullable GroupChange change(Group current, ClusterState state, long index) {
+            if (!(current.phase() instanceof Phase.Steady)) {
+                return null;
+            }
+            String message = "killing the server of " + current.primary() + " for a drill: " + reason;
+            return GroupChange.of(current.withPhase(new Phase.Drilling()), message, "member", current.primary())
+                    .by(actor);
         }
     }
 
@@ -171,20 +137,10 @@ public final class SwitchEntries {
     @LogEntry.Kind("drill-aborted")
     public record DrillAborted(String group, long epoch, String cause, long timestampMillis) implements AtEpoch {
         @Override
-        public ClusterState applyTo(ClusterState state, long index) {
-            Group current = state.group(group);
-            return current == null || current.epoch() != epoch || !(current.phase() instanceof Phase.Drilling)
-                    ? state
-                    : state.with(
-                            current.withPhase(new Phase.Steady()),
-                            event(
-                                    index,
-                                    this,
-                                    epoch,
-                                    "drill-aborted",
-                                    "arbiter",
-                                    "the drill is aborted: " + cause,
-                                    new TreeMap<>()));
+        public @Nullable GroupChange change(Group current, ClusterState state, long index) {
+            return current.phase() instanceof Phase.Drilling
+                    ? GroupChange.of(current.withPhase(new Phase.Steady()), "the drill is aborted: " + cause)
+                    : null;
         }
     }
 
@@ -234,11 +190,7 @@ public final class SwitchEntries {
         }
 
         @Override
-        public ClusterState applyTo(ClusterState state, long index) {
-            Group current = state.group(group);
-            if (current == null || current.epoch() != baseEpoch) {
-                return state;
-            }
+        public GroupChange change(Group current, ClusterState state, long index) {
             Phase phase = switchover
                     ? new Phase.Draining(Objects.requireNonNull(target), repointedReplica)
                     : new Phase.Sealing(trigger, target, acceptDataLoss, null);
@@ -257,8 +209,6 @@ public final class SwitchEntries {
             if (acceptDataLoss) {
                 details.put("accept_data_loss", "true");
             }
-            WriteOutage outage = outage(current);
-            details.putAll(outage.details());
             // A drill does not indicate a fault, and must not start a cooldown.
             boolean countsAsFailover = trigger.isFailover() && !(current.phase() instanceof Phase.Drilling);
             ConsecutiveFailovers consecutiveFailovers = countsAsFailover
@@ -279,19 +229,20 @@ public final class SwitchEntries {
                     cause,
                     hookAfter,
                     null);
-            Group next = acceptDataLoss || trigger == Trigger.PRIMARY_RESET ? current.withoutProof() : current;
-            return state.with(
-                    next.withEpoch(baseEpoch + 1, phase)
-                            .withConsecutiveFailovers(consecutiveFailovers)
-                            .withPendingHooks(
-                                    current.pendingHooks().withStarted(started).withOutage(outage)),
-                    event(index, this, baseEpoch + 1, SwitchStep.SWITCH_STARTED.kind(), actor, cause, details));
+            WriteOutage outage = outage(current);
+            DataLoss loss =
+                    current.lossSoFar().plus(trigger == Trigger.PRIMARY_RESET ? DataLoss.UNKNOWN : DataLoss.NONE);
+            Group next = current.withEpoch(baseEpoch + 1, phase)
+                    .withConsecutiveFailovers(consecutiveFailovers)
+                    .withPendingHooks(current.pendingHooks().withStarted(started))
+                    .withUnfinishedSwitch(new UnfinishedSwitch(outage, loss, null));
+            return GroupChange.of(next, cause).by(actor).withDetails(details).withFacts(outage, null, new TreeMap<>());
         }
 
         private WriteOutage outage(Group current) {
-            WriteOutage ongoing = current.pendingHooks().outage();
-            if (ongoing != null) {
-                return ongoing.continuedAt(timestampMillis);
+            UnfinishedSwitch superseded = current.unfinishedSwitch();
+            if (superseded != null) {
+                return superseded.outage().continuedAt(timestampMillis);
             }
             // An operator's failover during a drill is not part of the drill, nor is a failure during a drill's
             // preparation.
@@ -318,22 +269,13 @@ public final class SwitchEntries {
             implements AtEpoch {
 
         @Override
-        public ClusterState applyTo(ClusterState state, long index) {
-            Group current = state.group(group);
-            if (current == null || current.epoch() != epoch || !(current.phase() instanceof Phase.Sealing sealing)) {
-                return state;
+        public @Nullable GroupChange change(Group current, ClusterState state, long index) {
+            if (!(current.phase() instanceof Phase.Sealing sealing)) {
+                return null;
             }
             boolean acceptDataLoss = sealing.acceptDataLoss() && Objects.equals(target, sealing.target());
-            return state.with(
-                    current.withPhase(new Phase.Sealing(sealing.trigger(), target, acceptDataLoss, catchUp)),
-                    event(
-                            index,
-                            this,
-                            epoch,
-                            "catch-up-started",
-                            "arbiter",
-                            reason,
-                            details("target_position", catchUp.position())));
+            Phase phase = new Phase.Sealing(sealing.trigger(), target, acceptDataLoss, catchUp);
+            return GroupChange.of(current.withPhase(phase), reason, "target_position", catchUp.position());
         }
     }
 
@@ -342,24 +284,10 @@ public final class SwitchEntries {
     public record ElectionStarted(
             String group, long epoch, Phase.Electing election, String reason, long timestampMillis) implements AtEpoch {
         @Override
-        public ClusterState applyTo(ClusterState state, long index) {
-            Group current = state.group(group);
-            if (current == null
-                    || current.epoch() != epoch
-                    || !current.phase().isSelectingCandidate()
-                    || election.competitor(state) != null) {
-                return state;
-            }
-            return state.with(
-                    current.withPhase(election),
-                    event(
-                            index,
-                            this,
-                            epoch,
-                            "election-started",
-                            "arbiter",
-                            reason,
-                            details("candidate", election.candidate())));
+        public @Nullable GroupChange change(Group current, ClusterState state, long index) {
+            return current.phase().isSelectingCandidate() && election.competitor(state) == null
+                    ? GroupChange.of(current.withPhase(election), reason, "candidate", election.candidate())
+                    : null;
         }
     }
 
@@ -372,7 +300,8 @@ public final class SwitchEntries {
      * @param targetPosition the position that the candidate must apply before it becomes writable
      * @param compatible the members whose entire history is part of the candidate's. Every other replica is marked out
      *     of sync, because its extra writes would make it diverge silently from the new primary
-     * @param proof why no acknowledged write is lost, or a statement that some may be lost
+     * @param proof why the candidate may be promoted, and what that may lose
+     * @param phaseMicros see {@link SwitchFacts#phaseMicros}
      * @param evidence the observed state; for the audit log only
      */
     @LogEntry.Kind("candidate-selected")
@@ -385,40 +314,24 @@ public final class SwitchEntries {
             long configEpoch,
             String targetPosition,
             SortedSet<String> compatible,
-            String proof,
+            Proof proof,
+            SortedMap<String, Long> phaseMicros,
             SortedMap<String, String> evidence,
             long timestampMillis)
             implements AtEpoch {
-        /** An evidence key, present if the proof is a comparison of all members after a restart instead of their acks. */
-        public static final String COMPARED_MEMBERS = "compared_members";
-
         /** Copies the collections. */
         public CandidateSelected {
             compatible = Collections.unmodifiableSortedSet(new TreeSet<>(compatible));
+            phaseMicros = Collections.unmodifiableSortedMap(new TreeMap<>(phaseMicros));
             evidence = Collections.unmodifiableSortedMap(new TreeMap<>(evidence));
         }
 
         @Override
-        public ClusterState applyTo(ClusterState state, long index) {
-            Group current = state.group(group);
-            if (current == null
-                    || current.epoch() != epoch
-                    || !current.members().containsKey(candidate)) {
-                return state;
+        public @Nullable GroupChange change(Group current, ClusterState state, long index) {
+            if (!current.members().containsKey(candidate) || !current.phase().isSelectingCandidate()) {
+                return null;
             }
-            boolean selecting = current.phase().isSelectingCandidate();
-            if (!selecting) {
-                return state;
-            }
-            boolean lossless = current.phase() instanceof Phase.Draining
-                    || (current.isLosslessByAcks()
-                            && current.commitsWait()
-                            && current.primaryTerm().unmanagedAcks().isEmpty());
-            Group next = lossless ? current : current.withoutProof();
-            // Any member that is not known to be compatible with the candidate may have diverged.
-            TreeSet<String> diverged = new TreeSet<>(current.members().keySet());
-            diverged.removeAll(compatible);
-            diverged.remove(candidate);
+            Group next = current;
             for (Member replica : current.replicas()) {
                 if (!compatible.contains(replica.name()) && !replica.name().equals(candidate)) {
                     next = next.withMember(replica.withStatus(MembershipStatus.OUT_OF_SYNC));
@@ -430,78 +343,98 @@ public final class SwitchEntries {
             }
             Position target = current.positionKind().parse(targetPosition);
             String minPosition = current.committedPart(target).toString();
-            WriterHistory history = next.history().writerHistory();
-            if (current.positionKind().gtidBased()) {
-                List<String> rebuilding = current.members().values().stream()
-                        .filter(member -> member.donor() != null)
-                        .map(Member::name)
-                        .toList();
-                history = history.withForks(diverged, rebuilding, candidate, writerId, target, current.positionKind());
-            }
             next = next.withPrimary(
                             candidate,
                             instance,
                             current.requiredAcks(),
                             minPosition,
                             new Phase.Promoting(targetPosition))
-                    .withWriterHistory(history.withCandidate(writerId, diverged));
+                    .withWriterHistory(writerHistory(current, target));
             // The new primary has no peer list yet, so it cannot get a peer lease at this epoch until the log records
             // one.
             next = next.withRequiredAcks(next.initialAcks())
                     .withConfigEpoch(configEpoch)
                     .withPeers(new TreeSet<>())
                     .withPendingHooks(next.pendingHooks().withCandidate(candidate));
-            TreeMap<String, String> details = new TreeMap<>(evidence);
-            details.put("candidate", candidate);
-            details.put("writer_id", writerId);
-            details.put("target_position", targetPosition);
-            details.put("proof", proof);
-            return state.with(
-                    next,
-                    event(
-                            index,
-                            this,
-                            epoch,
-                            SwitchStep.CANDIDATE_SELECTED.kind(),
-                            "arbiter",
-                            candidate + ": " + proof,
-                            details));
+            UnfinishedSwitch unfinished = current.unfinishedSwitch();
+            if (unfinished != null) {
+                next = next.withUnfinishedSwitch(new UnfinishedSwitch(unfinished.outage(), proof.loss(), proof));
+            }
+            return GroupChange.of(
+                            next,
+                            candidate + ": " + proof.explanation(),
+                            "candidate",
+                            candidate,
+                            "writer_id",
+                            writerId,
+                            "target_position",
+                            targetPosition)
+                    .withDetails(evidence)
+                    .withFacts(null, proof, phaseMicros);
+        }
+
+        private WriterHistory writerHistory(Group current, Position target) {
+            // Any member that is not known to be compatible with the candidate may have diverged.
+            TreeSet<String> leftBehind = new TreeSet<>(current.members().keySet());
+            leftBehind.removeAll(compatible);
+            leftBehind.remove(candidate);
+            WriterHistory history = current.history().writerHistory();
+            if (current.positionKind().gtidBased()) {
+                List<String> rebuilding = current.members().values().stream()
+                        .filter(member -> member.donor() != null)
+                        .map(Member::name)
+                        .toList();
+                history =
+                        history.withForks(leftBehind, rebuilding, candidate, writerId, target, current.positionKind());
+            }
+            return history.withCandidate(writerId, leftBehind, leavesNoOnlyCopy(current));
+        }
+
+        /**
+         * True if no member that is left behind can have an acknowledged write that the candidate lacks. That allows erasing such a
+         * member, so it takes more than a proof without loss: the old primary was drained, or its commits waited for the replicas.
+         */
+        private boolean leavesNoOnlyCopy(Group current) {
+            boolean hasAllCopies = !proof.loss().mayLoseWrites()
+                    || (proof.basis() == Proof.Basis.ALL_MEMBERS
+                            && !current.lossSoFar().mayLoseWrites());
+            boolean replicated = current.isLosslessByAcks()
+                    && current.commitsWait()
+                    && current.primaryTerm().unmanagedAcks().isEmpty()
+                    && !(current.phase() instanceof Phase.Sealing sealing && sealing.acceptDataLoss());
+            return hasAllCopies && (current.phase() instanceof Phase.Draining || replicated);
         }
     }
 
     /**
      * The new primary is writable.
      *
-     * @param durations the phase durations as measured by the leader, with keys ending in {@code _micros}
+     * @param phaseMicros see {@link SwitchFacts#phaseMicros}
      * @param timestampMillis when the leader learned that the primary is writable; the end of the {@link WriteOutage}
      */
     @LogEntry.Kind("switch-completed")
-    public record SwitchCompleted(String group, long epoch, SortedMap<String, String> durations, long timestampMillis)
+    public record SwitchCompleted(String group, long epoch, SortedMap<String, Long> phaseMicros, long timestampMillis)
             implements AtEpoch {
         /** Copies the durations. */
         public SwitchCompleted {
-            durations = Collections.unmodifiableSortedMap(new TreeMap<>(durations));
+            phaseMicros = Collections.unmodifiableSortedMap(new TreeMap<>(phaseMicros));
         }
 
         @Override
-        public ClusterState applyTo(ClusterState state, long index) {
-            Group current = state.group(group);
-            if (current == null || current.epoch() != epoch || !(current.phase() instanceof Phase.Promoting)) {
-                return state;
+        public @Nullable GroupChange change(Group current, ClusterState state, long index) {
+            if (!(current.phase() instanceof Phase.Promoting)) {
+                return null;
             }
             String message = current.primary() + " is writable";
-            TreeMap<String, String> details = new TreeMap<>(durations);
-            WriteOutage outage = current.pendingHooks().outage();
-            if (outage != null) {
-                details.putAll(outage.details());
-            }
-            return state.with(
-                    current.withPhase(new Phase.Steady())
-                            .withActiveWriter(current.primary())
-                            .withPendingHooks(current.pendingHooks()
-                                    .withEnded(new PendingHooks.End(index, true, message))
-                                    .withOutage(null)),
-                    event(index, this, epoch, SwitchStep.SWITCH_COMPLETED.kind(), "arbiter", message, details));
+            UnfinishedSwitch finished = current.unfinishedSwitch();
+            Proof proof = finished == null ? null : finished.proof();
+            Group next = current.withPhase(new Phase.Steady())
+                    .withActiveWriter(current.primary())
+                    .withPendingHooks(
+                            current.pendingHooks().withEnded(new PendingHooks.End(index, true, message, proof)))
+                    .withUnfinishedSwitch(null);
+            return GroupChange.of(next, message)
+                    .withFacts(finished == null ? null : finished.outage(), proof, phaseMicros);
         }
     }
 
@@ -509,20 +442,17 @@ public final class SwitchEntries {
     @LogEntry.Kind("switch-aborted")
     public record SwitchAborted(String group, long epoch, String cause, long timestampMillis) implements AtEpoch {
         @Override
-        public ClusterState applyTo(ClusterState state, long index) {
-            Group current = state.group(group);
-            if (current == null
-                    || current.epoch() != epoch
-                    || !(current.phase() instanceof Phase.Draining || current.phase() instanceof Phase.Electing)) {
-                return state;
-            }
-            String message = abortMessage(current, cause);
-            return state.with(
-                    current.withPhase(new Phase.Promoting(""))
-                            .withPendingHooks(
-                                    current.pendingHooks().withEnded(new PendingHooks.End(index, false, message))),
-                    event(index, this, epoch, SwitchStep.SWITCH_ABORTED.kind(), "arbiter", message, new TreeMap<>()));
+        public @Nullable GroupChange change(Group current, ClusterState state, long index) {
+            return current.phase() instanceof Phase.Draining || current.phase() instanceof Phase.Electing
+                    ? abort(current, new Phase.Promoting(""), cause, index)
+                    : null;
         }
+    }
+
+    private static GroupChange abort(Group current, Phase phase, String cause, long index) {
+        String message = "aborted, " + current.primary() + " stays primary: " + cause;
+        PendingHooks hooks = current.pendingHooks().withEnded(new PendingHooks.End(index, false, message, null));
+        return GroupChange.of(current.withPhase(phase).withPendingHooks(hooks), message);
     }
 
     private SwitchEntries() {}

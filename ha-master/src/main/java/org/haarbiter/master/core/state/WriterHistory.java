@@ -5,7 +5,6 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Set;
 import java.util.SortedMap;
-import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import org.haarbiter.common.model.position.Position;
@@ -18,43 +17,37 @@ import org.haarbiter.common.model.position.PositionKind;
  * @param writers the persistent IDs of the servers that may have accepted writes since the group was last known to be
  *     writable, in order. An empty ID means an unknown server; every transaction then counts as confirmed
  * @param lastWritable the member that was last known to be writable; empty if unknown
- * @param diverged the members that missed a switch and may have errant transactions. Other out-of-sync members have not
- *     diverged
- * @param unproved the members that the group left behind without a lossless proof. Their errant transactions may be
- *     acknowledged writes
- * @param forks by member, from the switch that left it behind until it rejoins or is selected, also if it is removed meanwhile
+ * @param leftBehind the members that a switch or the adoption has left behind, by name
  */
-public record WriterHistory(
-        List<String> writers,
-        String lastWritable,
-        SortedSet<String> diverged,
-        SortedSet<String> unproved,
-        SortedMap<String, Fork> forks) {
+public record WriterHistory(List<String> writers, String lastWritable, SortedMap<String, Divergence> leftBehind) {
 
     /** A history with unknown writers, in which every transaction counts as confirmed. */
-    public static final WriterHistory UNKNOWN = new WriterHistory(
-            List.of(""), "", Collections.emptySortedSet(), Collections.emptySortedSet(), Collections.emptySortedMap());
+    public static final WriterHistory UNKNOWN = new WriterHistory(List.of(""), "", Collections.emptySortedMap());
 
-    /** Copies the collections. */
     public WriterHistory {
         writers = List.copyOf(writers);
-        diverged = Collections.unmodifiableSortedSet(new TreeSet<>(diverged));
-        unproved = Collections.unmodifiableSortedSet(new TreeSet<>(unproved));
-        forks = Collections.unmodifiableSortedMap(new TreeMap<>(forks));
+        TreeMap<String, Divergence> copy = new TreeMap<>(leftBehind);
+        copy.values().removeIf(Divergence.NONE::equals);
+        leftBehind = Collections.unmodifiableSortedMap(copy);
+    }
+
+    /** How the member's history may differ from the group's. */
+    public Divergence divergenceOf(String member) {
+        return leftBehind.getOrDefault(member, Divergence.NONE);
     }
 
     /** The history of a newly adopted group. Out-of-sync members may have diverged long before. */
     static WriterHistory ofAdoption(SortedMap<String, Member> members, String primary) {
-        TreeSet<String> diverged = new TreeSet<>();
+        TreeMap<String, Divergence> leftBehind = new TreeMap<>();
         String writer = "";
         for (Member member : members.values()) {
             if (member.name().equals(primary)) {
                 writer = member.serverId();
             } else if (member.status() == MembershipStatus.OUT_OF_SYNC) {
-                diverged.add(member.name());
+                leftBehind.put(member.name(), new Divergence(true, false, null));
             }
         }
-        return new WriterHistory(List.of(writer), primary, diverged, diverged, new TreeMap<>());
+        return new WriterHistory(List.of(writer), primary, leftBehind);
     }
 
     /**
@@ -62,7 +55,7 @@ public record WriterHistory(
      * selected.
      */
     WriterHistory withActiveWriter(String member) {
-        return new WriterHistory(newestWriter(), member, diverged, unproved, forks);
+        return new WriterHistory(newestWriter(), member, leftBehind);
     }
 
     /** The last of the {@link #writers}, if there is one. */
@@ -70,14 +63,23 @@ public record WriterHistory(
         return writers.subList(Math.max(0, writers.size() - 1), writers.size());
     }
 
-    /** The history once another server may accept writes. */
-    WriterHistory withCandidate(String writer, SortedSet<String> newDiverged) {
+    /**
+     * The history once another server may accept writes.
+     *
+     * @param diverged the members that may have transactions which that server lacks
+     * @param proved true if none of those transactions can have been acknowledged
+     */
+    WriterHistory withCandidate(String writer, Set<String> diverged, boolean proved) {
         List<String> all = new ArrayList<>(writers);
         all.remove(writer);
         all.add(writer);
-        TreeSet<String> stillUnproved = new TreeSet<>(unproved);
-        stillUnproved.retainAll(newDiverged);
-        return new WriterHistory(all, lastWritable, newDiverged, stillUnproved, forks);
+        TreeMap<String, Divergence> updated = new TreeMap<>(leftBehind);
+        updated.replaceAll((member, before) -> Divergence.NONE.withFork(before.fork()));
+        for (String member : diverged) {
+            Divergence before = divergenceOf(member);
+            updated.put(member, new Divergence(true, proved && before.proved(), before.fork()));
+        }
+        return new WriterHistory(all, lastWritable, updated);
     }
 
     /**
@@ -88,33 +90,33 @@ public record WriterHistory(
      * @param target the candidate's position, a GTID set
      */
     WriterHistory withForks(
-            Set<String> leftBehind,
+            Set<String> diverged,
             List<String> rebuilding,
             String candidate,
             String writer,
             Position target,
             PositionKind kind) {
-        TreeMap<String, Fork> updated = new TreeMap<>(forks);
-        updated.remove(candidate);
-        rebuilding.forEach(member -> updated.computeIfPresent(member, (name, fork) -> fork.withWriters(writers)));
-        leftBehind.forEach(member -> updated.putIfAbsent(member, new Fork(target.toString(), writers, false)));
-        updated.replaceAll((member, fork) -> fork.withCandidate(writer, target, kind));
-        return new WriterHistory(writers, lastWritable, diverged, unproved, updated);
-    }
-
-    /** The history during a switch that may lose acknowledged writes. Its candidate selection clears the compatible members. */
-    WriterHistory withoutProof(Set<String> members) {
-        return new WriterHistory(writers, lastWritable, diverged, new TreeSet<>(members), forks);
+        TreeSet<String> members = new TreeSet<>(leftBehind.keySet());
+        members.addAll(diverged);
+        TreeMap<String, Divergence> updated = new TreeMap<>();
+        for (String member : members) {
+            Fork fork = member.equals(candidate) ? null : divergenceOf(member).fork();
+            if (fork != null && rebuilding.contains(member)) {
+                fork = fork.withWriters(writers);
+            } else if (fork == null && diverged.contains(member)) {
+                fork = new Fork(target.toString(), writers, false);
+            }
+            updated.put(
+                    member,
+                    divergenceOf(member).withFork(fork == null ? null : fork.withCandidate(writer, target, kind)));
+        }
+        return new WriterHistory(writers, lastWritable, updated);
     }
 
     WriterHistory withJoined(String member) {
-        TreeSet<String> remaining = new TreeSet<>(diverged);
+        TreeMap<String, Divergence> remaining = new TreeMap<>(leftBehind);
         remaining.remove(member);
-        TreeSet<String> stillUnproved = new TreeSet<>(unproved);
-        stillUnproved.remove(member);
-        TreeMap<String, Fork> remainingForks = new TreeMap<>(forks);
-        remainingForks.remove(member);
-        return new WriterHistory(writers, lastWritable, remaining, stillUnproved, remainingForks);
+        return new WriterHistory(writers, lastWritable, remaining);
     }
 
     /** True if all writers are known. Transactions from other servers were then not confirmed to any client. */

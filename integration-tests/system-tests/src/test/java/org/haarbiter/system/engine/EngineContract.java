@@ -824,9 +824,11 @@ abstract class EngineContract<S extends DatabaseServer> {
             assertThat(writers.stoppedAt).isEmpty();
         }
         assertThat(totals).isNotEmpty();
-        assertThat(observations).anyMatch(Observation::rebuilding).noneMatch(Observation::writable);
+        assertThat(observations)
+                .anyMatch(observation -> !observation.hasValidData())
+                .noneMatch(Observation::writable);
         Observation rebuilt = oldPrimary.awaitState(ServerState.RUNNING);
-        assertThat(rebuilt.rebuilding()).isFalse();
+        assertThat(rebuilt.hasValidData()).isTrue();
         assertThat(rebuilt.problems()).isEmpty();
         assertThat(rebuilt.serverId()).isEqualTo(serverId);
         assertThat(rebuilt.source()).isNull();
@@ -912,7 +914,7 @@ abstract class EngineContract<S extends DatabaseServer> {
 
     /** Creates a new engine for the same server. The restarted agent must still know that the rebuild failed. */
     private EngineNode<S> restartAgentAfterFailedRebuild(EngineNode<S> oldPrimary, EngineNode<S> donor) {
-        Observation after = oldPrimary.await("the incomplete rebuild", Observation::rebuilding);
+        Observation after = oldPrimary.await("the incomplete rebuild", observation -> !observation.hasValidData());
         assertThat(after.problems().get(0))
                 .returns(ProblemCode.REBUILD_INCOMPLETE, Problem::code)
                 .asString()
@@ -925,7 +927,7 @@ abstract class EngineContract<S extends DatabaseServer> {
         EngineNode<S> newAgent = newNode(oldPrimary.server, TestAccount.AGENT.password());
         oldPrimary.engine.close();
         nodes.set(0, newAgent);
-        assertThat(newAgent.probe().rebuilding()).isTrue();
+        assertThat(newAgent.probe().hasValidData()).isFalse();
         return newAgent;
     }
 
@@ -965,7 +967,7 @@ abstract class EngineContract<S extends DatabaseServer> {
         EngineNode<S> recipient =
                 rebuildDropsDataFirst() ? restartAgentAfterFailedRebuild(oldPrimary, donor) : oldPrimary;
         if (!rebuildDropsDataFirst()) {
-            assertThat(oldPrimary.probe().rebuilding()).isFalse();
+            assertThat(oldPrimary.probe().hasValidData()).isTrue();
             assertThat(rows(oldPrimary)).contains(107L);
         }
 
@@ -979,7 +981,7 @@ abstract class EngineContract<S extends DatabaseServer> {
             assertThat(prober.thread.isAlive()).isTrue();
         }
         Observation rebuilt = recipient.awaitState(ServerState.RUNNING);
-        assertThat(rebuilt.rebuilding()).isFalse();
+        assertThat(rebuilt.hasValidData()).isTrue();
         assertThat(rebuilt.received()).isNotEmpty();
         recipient.engine.follow(new FollowRequest(donor.server.address(), true), EngineNode.TIMEOUT);
         awaitReplicating(recipient, donor);
@@ -997,7 +999,7 @@ abstract class EngineContract<S extends DatabaseServer> {
                 .isInstanceOf(EngineException.class)
                 .hasMessageContaining("data is unchanged");
         Observation after = oldPrimary.awaitState(ServerState.RUNNING);
-        assertThat(after.rebuilding()).isFalse();
+        assertThat(after.hasValidData()).isTrue();
         assertThat(after.writable()).isFalse();
         assertThat(rows(oldPrimary)).contains(107L);
         assertThatThrownBy(() -> nodes.get(1)

@@ -237,14 +237,14 @@ class MariadbEngineIT extends SqlContract {
         EngineNode<SqlServer> replica = nodes.get(1);
         failRotation(replica);
         awaitBlocker(replica, ProblemCode.UNSAFE_SERVER_SETTING, "turned its binary log off");
-        assertThat(replica.probe().rebuilding()).isFalse();
+        assertThat(replica.probe().hasValidData()).isTrue();
 
         replica.engine.seal(EngineNode.TIMEOUT);
         failRotation(primary);
         // No replica acknowledges this.
         primary.write(1);
         assertThatThrownBy(() -> primary.engine.drain(EngineNode.TIMEOUT)).hasMessageContaining("binary logging");
-        Observation closed = primary.await("its data is marked", Observation::rebuilding);
+        Observation closed = primary.await("its data is marked", observation -> !observation.hasValidData());
         assertThat(closed.writable()).isFalse();
         assertThat(closed.problems().get(0).code()).isEqualTo(ProblemCode.REBUILD_REQUIRED);
     }
@@ -713,7 +713,7 @@ class MariadbEngineIT extends SqlContract {
             }
             assertThat(failure).contains("does not respond after starting");
             assertThat(misconfigured.probe().state()).isEqualTo(ServerState.DEAD);
-            assertThat(misconfigured.probe().rebuilding()).isTrue();
+            assertThat(misconfigured.probe().hasValidData()).isFalse();
         }
         rebuildAgain(server, donor);
     }
@@ -755,7 +755,7 @@ class MariadbEngineIT extends SqlContract {
                 .isInstanceOf(EngineException.class)
                 .hasMessageContaining("is incomplete: request another rebuild");
         Observation after = oldPrimary.awaitState(ServerState.DEAD);
-        assertThat(after.rebuilding()).isTrue();
+        assertThat(after.hasValidData()).isFalse();
         assertThat(oldPrimary.server.dataDir().resolve("ibdata1")).doesNotExist();
         donor.server.awaitExit(EngineNode.TIMEOUT);
         Files.delete(sparseFile);
@@ -770,10 +770,10 @@ class MariadbEngineIT extends SqlContract {
     private void rebuildAgain(SqlServer server, EngineNode<SqlServer> donor) throws Exception {
         EngineNode<SqlServer> newAgent = newNode(server, TestAccount.AGENT.password());
         nodes.set(0, newAgent);
-        assertThat(newAgent.probe().rebuilding()).isTrue();
+        assertThat(newAgent.probe().hasValidData()).isFalse();
         newAgent.engine.rebuild(donor.server.address(), (stage, done, total) -> {}, REBUILD_TIMEOUT);
         Observation rebuilt = newAgent.awaitState(ServerState.RUNNING);
-        assertThat(rebuilt.rebuilding()).isFalse();
+        assertThat(rebuilt.hasValidData()).isTrue();
         assertThat(rebuilt.writable()).isFalse();
         assertThat(rows(newAgent)).isEqualTo(rows(donor)).doesNotContain(101L);
         try (Stream<Path> files = Files.list(server.dataDir())) {

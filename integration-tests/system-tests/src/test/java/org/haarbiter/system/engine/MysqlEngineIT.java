@@ -116,7 +116,7 @@ class MysqlEngineIT extends SqlContract {
         assertThatThrownBy(() -> oldPrimary.engine.rebuild(
                         nodes.get(1).server.address(), (stage, done, total) -> {}, REBUILD_TIMEOUT))
                 .hasMessageContaining("grant XA_RECOVER_ADMIN to ha_agent");
-        oldPrimary.await("its data is not marked as incomplete", now -> !now.rebuilding());
+        oldPrimary.await("its data is not marked as incomplete", now -> now.hasValidData());
 
         oldPrimary.server.executeAsRoot(unlogged, writable, "GRANT XA_RECOVER_ADMIN ON *.* TO ha_agent");
         fence(oldPrimary);
@@ -222,7 +222,7 @@ class MysqlEngineIT extends SqlContract {
 
         EngineNode<SqlServer> newAgent = newNode(server, TestAccount.AGENT.password());
         nodes.set(0, newAgent);
-        assertThat(newAgent.awaitState(ServerState.RUNNING).rebuilding()).isTrue();
+        assertThat(newAgent.awaitState(ServerState.RUNNING).hasValidData()).isFalse();
         newAgent.engine.rebuild(donor, (stage, done, total) -> {}, REBUILD_TIMEOUT);
         assertThat(!server.queryAsRoot(cloneSql).equals(firstClone))
                 .as("the clone was repeated")

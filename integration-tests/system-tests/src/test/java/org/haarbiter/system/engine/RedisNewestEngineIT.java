@@ -47,7 +47,7 @@ class RedisNewestEngineIT extends RedisContract {
                 REBUILD_TIMEOUT);
         assertThat(killed).isTrue();
         Observation rebuilt = oldPrimary.probe();
-        assertThat(rebuilt.rebuilding()).isFalse();
+        assertThat(rebuilt.hasValidData()).isTrue();
         assertThat(rebuilt.received()).isNotEmpty();
         assertThat(rows(oldPrimary)).contains(5L, 200L).doesNotContain(101L);
     }

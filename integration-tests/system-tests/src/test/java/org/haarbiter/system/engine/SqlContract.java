@@ -1026,7 +1026,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
             assertThatThrownBy(() -> node.engine.rebuild(
                             nodes.get(1).server.address(), (stage, done, total) -> {}, REBUILD_TIMEOUT))
                     .hasMessageContaining("its process has exited 10 times");
-            assertThat(node.probe().rebuilding()).isTrue();
+            assertThat(node.probe().hasValidData()).isFalse();
         } finally {
             Files.delete(crashingServer);
         }
@@ -1044,7 +1044,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
                         (stage, done, total) -> stopped.set(true),
                         REBUILD_TIMEOUT))
                 .hasMessageContaining("stopped the rebuild before it erased anything");
-        assertThat(oldPrimary.awaitState(ServerState.RUNNING).rebuilding()).isFalse();
+        assertThat(oldPrimary.awaitState(ServerState.RUNNING).hasValidData()).isTrue();
         assertThat(rows(oldPrimary)).contains(107L);
     }
 

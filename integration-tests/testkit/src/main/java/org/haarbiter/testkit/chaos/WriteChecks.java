@@ -7,24 +7,18 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.haarbiter.common.api.SwitchView;
+import org.haarbiter.common.model.DataLoss;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.testkit.SharedCounter;
 import org.haarbiter.testkit.WriteHistory;
 import org.haarbiter.testkit.WriteHistory.Acknowledgement;
 import org.haarbiter.testkit.chaos.Violation.Kind;
+import org.jspecify.annotations.Nullable;
 
 /** Pure checks of acknowledged writes against the stored data and the audit log. */
 final class WriteChecks {
-    /** The API has a switch's proof only as text. Any other wording counts as a claim of no loss, so a new one cannot hide a loss. */
-    private static final Pattern ADMITS_LOSS =
-            Pattern.compile("may be missing|may be lost|lost at least|writes lost in the restarts|data loss accepted");
-
-    private static final Pattern BOUNDS_LOSS = Pattern.compile("may be missing the last (\\d+) ms");
-
     /** The clients time their writes themselves, on a loaded machine. */
     private static final long BOUND_SLACK_MILLIS = 500;
 
@@ -116,7 +110,7 @@ final class WriteChecks {
                         view.durationMillis() == null || view.startedAtMillis() + view.durationMillis() >= sentMillis)
                 .filter(view -> view.startedAtMillis() <= survivorMillis)
                 .toList();
-        if (later.stream().anyMatch(view -> admitsLoss(view.safety().proof(), lossMillis))) {
+        if (later.stream().anyMatch(view -> admitsLoss(view.safety().loss(), lossMillis))) {
             return Optional.empty();
         }
         String claims = later.stream()
@@ -128,10 +122,9 @@ final class WriteChecks {
                         + (later.isEmpty() ? "no switch at that time" : claims)));
     }
 
-    private static boolean admitsLoss(String proof, long lossMillis) {
-        Matcher bound = BOUNDS_LOSS.matcher(proof);
-        return bound.find()
-                ? lossMillis <= Long.parseLong(bound.group(1)) + BOUND_SLACK_MILLIS
-                : ADMITS_LOSS.matcher(proof).find();
+    private static boolean admitsLoss(@Nullable DataLoss loss, long lossMillis) {
+        return loss != null
+                && loss.mayLoseWrites()
+                && (loss.maxMillis() == 0 || lossMillis <= loss.maxMillis() + BOUND_SLACK_MILLIS);
     }
 }

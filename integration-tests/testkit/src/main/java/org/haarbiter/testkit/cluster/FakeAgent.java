@@ -10,6 +10,7 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.haarbiter.common.model.AckStatus;
+import org.haarbiter.common.model.DataValidity;
 import org.haarbiter.common.model.Eligibility;
 import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.Goal;
@@ -242,7 +243,7 @@ public final class FakeAgent implements LinkClientListener {
                         writablePrimary || role == TargetRole.OBSERVE ? 0 : epoch,
                         writablePrimary ? epoch : 0),
                 new AckStatus(writable ? replicas - groupState.lostMembers.size() : 0, requiredAcks, 0),
-                new MemberReport.DataStatus(true, false, "", false),
+                new MemberReport.DataStatus(true, DataValidity.VALID, "", false),
                 100,
                 new PeerLeaseStatus(
                         new HostPort(identity.address().host(), 7401), peers, epoch, false, -1, stamp, 0, 0),

@@ -8,7 +8,9 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Stream;
 import org.haarbiter.common.api.SwitchView;
+import org.haarbiter.common.model.DataLoss;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.Proof;
 import org.haarbiter.testkit.SharedCounter;
 import org.haarbiter.testkit.WriteHistory.Acknowledgement;
 import org.haarbiter.testkit.chaos.Violation.Kind;
@@ -48,14 +50,12 @@ class WriteChecksTest {
 
     @Test
     void onlySwitchAtTheTimeOfLossAccountsForIt() {
-        List<SwitchView> switches = List.of(
-                switchAt(100, "most advanced replica, which may be missing the last writes"),
-                switchAt(200, "lossless"));
+        List<SwitchView> switches = List.of(switchAt(100, DataLoss.UNKNOWN), switchAt(200, DataLoss.NONE));
         assertThat(WriteChecks.checkClaims(switches, 7, 105, 300, 0)).isEmpty();
         assertThat(WriteChecks.checkClaims(switches, 7, 150, 300, 0)
                         .orElseThrow()
                         .message())
-                .contains("\"lossless\"");
+                .contains("\"none\"");
         assertThat(WriteChecks.checkClaims(switches, 7, 250, 300, 0)
                         .orElseThrow()
                         .message())
@@ -65,12 +65,12 @@ class WriteChecksTest {
 
     @Test
     void switchThatUnderstatesItsLossIsFalseClaim() {
-        List<SwitchView> switches = List.of(switchAt(100, "it may be missing the last 300 ms of writes"));
+        List<SwitchView> switches = List.of(switchAt(100, DataLoss.bounded(300)));
         assertThat(WriteChecks.checkClaims(switches, 7, 50, 300, 300)).isEmpty();
         assertThat(WriteChecks.checkClaims(switches, 7, 50, 300, 9_000)).isPresent();
     }
 
-    private static SwitchView switchAt(long millis, String proof) {
+    private static SwitchView switchAt(long millis, DataLoss loss) {
         return new SwitchView(
                 "g",
                 2,
@@ -79,7 +79,7 @@ class WriteChecksTest {
                 new SwitchView.Origin("", "", "", "", false),
                 "a",
                 "b",
-                new SwitchView.Safety(false, proof, ""),
+                new SwitchView.Safety(false, Proof.Basis.MOST_ADVANCED, loss, loss.describe(), ""),
                 null,
                 millis,
                 10L,

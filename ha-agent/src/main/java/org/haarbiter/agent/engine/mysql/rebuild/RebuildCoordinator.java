@@ -124,8 +124,7 @@ public final class RebuildCoordinator {
     }
 
     public Observation withRebuildProblem(Observation observation) {
-        Problem problem = rebuildProblem();
-        return problem == null ? observation : observation.asRebuilding(problem);
+        return marker.applyTo(observation, isRebuilding());
     }
 
     /**

@@ -1,0 +1,52 @@
+package org.haarbiter.master.core.rules;
+
+import java.util.List;
+import org.haarbiter.common.model.ConnectivityFailure;
+import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.observed.Timeouts;
+import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.Phase;
+import org.jspecify.annotations.Nullable;
+
+/** Detects a healthy primary that is partitioned from its replicas; see {@link IsolatedPrimaryRule}. Stateless. */
+final class IsolationCheck {
+    /** The time that agents need to confirm a partition: two connection attempts that time out, with a delay between them. */
+    static final long CONFIRMATION_MILLIS = 20_000;
+
+    private IsolationCheck() {}
+
+    /** True if the primary is healthy, but two or more replicas are reachable and none of them can connect to it. */
+    static boolean isIsolated(GroupSnapshot snapshot) {
+        return replicasReceiveNothing(snapshot)
+                && replicas(snapshot).stream()
+                        .map(replica -> connectFailure(snapshot.adopted(), replica))
+                        .allMatch(failure -> failure != null && !failure.rejected());
+    }
+
+    static boolean replicasReceiveNothing(GroupSnapshot snapshot) {
+        Group group = snapshot.adopted();
+        if (!(group.phase() instanceof Phase.Steady)
+                || !group.isLosslessByAcks()
+                || !group.commitsWait()
+                || !snapshot.isPrimaryHealthy()) {
+            return false;
+        }
+        List<MemberReport> replicas = replicas(snapshot);
+        long timeoutNanos = snapshot.heartbeatTimeoutNanos(group.primary());
+        // One replica takes over, and another must acknowledge its commits.
+        return replicas.size() >= 2
+                && replicas.stream()
+                        .allMatch(replica ->
+                                !replica.receiving() || Timeouts.nanos(replica.sourceLastSeenMillis()) >= timeoutNanos);
+    }
+
+    static List<MemberReport> replicas(GroupSnapshot snapshot) {
+        return snapshot.runningReplicas().stream().map(ReceivedReport::report).toList();
+    }
+
+    static @Nullable ConnectivityFailure connectFailure(Group group, MemberReport replica) {
+        return replica.eligibility().connectivityFailures().get(group.primary());
+    }
+}

@@ -1,0 +1,123 @@
+package org.haarbiter.master.core.rules;
+
+import java.util.List;
+import org.haarbiter.common.model.position.Position;
+import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.state.Group;
+
+/** Compares the positions of members, also after restarts that began new histories. Stateless. */
+final class PositionComparison {
+    private PositionComparison() {}
+
+    /** The sealed members that have all transactions of the others. */
+    static List<ReceivedReport> mostAdvanced(GroupSnapshot snapshot, List<ReceivedReport> sealed) {
+        if (!snapshot.adopted().positionKind().resyncsAutomatically()) {
+            return covering(snapshot, sealed, sealed);
+        }
+        List<ReceivedReport> complete = sealed.stream()
+                .filter(lastReport -> lastReport.data().isComplete())
+                .toList();
+        List<ReceivedReport> onCurrentHistory = onCurrentHistory(snapshot, sealed);
+        List<ReceivedReport> newest = covering(snapshot, onCurrentHistory, onCurrentHistory).stream()
+                .filter(lastReport ->
+                        lastReport.data().isComplete() || coversAll(snapshot, lastReport.received(), sealed))
+                .toList();
+        return newest.isEmpty() ? covering(snapshot, complete, complete) : newest;
+    }
+
+    static List<ReceivedReport> covering(
+            GroupSnapshot snapshot, List<ReceivedReport> candidates, List<ReceivedReport> others) {
+        return candidates.stream()
+                .filter(lastReport -> coversAll(snapshot, lastReport.received(), others))
+                .toList();
+    }
+
+    /** True if the position covers every write of the other members that may have been acknowledged to clients. */
+    static boolean coversAll(GroupSnapshot snapshot, Position position, List<ReceivedReport> others) {
+        return others.stream()
+                .allMatch(other -> position.covers(snapshot.adopted().committedPart(other.received())));
+    }
+
+    /**
+     * The sealed members that share the current history. A Redis server that was restarted, or missed two history
+     * changes, does not know that it belongs to the current history, and cannot be compared with the servers that do.
+     */
+    static List<ReceivedReport> onCurrentHistory(GroupSnapshot snapshot, List<ReceivedReport> sealed) {
+        Group group = snapshot.adopted();
+        Position minPosition = group.parsedMinPosition();
+        Position newest = snapshot.positions().newest();
+        List<ReceivedReport> onCurrentHistory = sealed.stream()
+                .filter(r -> shareHistory(minPosition, r.received())
+                        || (newest != null && shareHistory(newest, r.received())))
+                .toList();
+        return onCurrentHistory.isEmpty() ? sealed : onCurrentHistory;
+    }
+
+    static boolean shareHistory(Position position, Position other) {
+        return position.minus(other).transactions() < position.transactions();
+    }
+
+    /**
+     * The members with the least data loss, according to their agents and the other members' positions; never empty.
+     */
+    static List<ReceivedReport> withLeastLoss(GroupSnapshot snapshot, List<ReceivedReport> eligible) {
+        // A restored member's estimate of its loss is unreliable.
+        List<ReceivedReport> upToDate = eligible.stream()
+                .filter(lastReport -> !wasRolledBack(lastReport, eligible))
+                .toList();
+        List<ReceivedReport> intact = eligible.stream()
+                .filter(lastReport -> !lastReport.data().lostAppliedTransactions())
+                .toList();
+        List<ReceivedReport> pool = !upToDate.isEmpty() ? upToDate : !intact.isEmpty() ? intact : eligible;
+        long minLoss =
+                pool.stream().mapToLong(PositionComparison::lostMillis).min().orElseThrow();
+        List<ReceivedReport> tied = pool.stream()
+                .filter(lastReport -> lostMillis(lastReport) == minLoss)
+                .toList();
+        // Among members with unknown loss, one that is still on the group's history has kept running. Prefer the latest
+        // part of that history.
+        List<ReceivedReport> onCurrentHistory = PositionComparison.onCurrentHistory(snapshot, tied);
+        Position newest = snapshot.positions().newest();
+        List<ReceivedReport> latest = newest == null
+                ? List.of()
+                : onCurrentHistory.stream()
+                        .filter(lastReport -> PositionComparison.shareHistory(newest, lastReport.received()))
+                        .toList();
+        return latest.isEmpty() ? onCurrentHistory : latest;
+    }
+
+    /** True if the restarted primary has less than its append-only file should have kept, so that its own estimate of the loss is wrong. */
+    static boolean wasRolledBack(ReceivedReport oldPrimary, List<ReceivedReport> sealed) {
+        return (oldPrimary.data().lostAppliedTransactions()
+                        && (oldPrimary.hasPriorPosition()
+                                || oldPrimary.report().eligibility().lostMillis() >= 0))
+                || isBehindAnother(oldPrimary, sealed);
+    }
+
+    /**
+     * True if another member is ahead of this restarted one. Members with unrelated histories count only if none is
+     * related, because it is then unknown which side is outdated.
+     */
+    static boolean isBehindAnother(ReceivedReport member, List<ReceivedReport> all) {
+        if (!member.hasPriorPosition()) {
+            return false;
+        }
+        List<Position> others = all.stream()
+                .filter(other -> !other.report().member().equals(member.report().member()))
+                .map(ReceivedReport::comparablePosition)
+                .filter(position -> position.transactions() > 1)
+                .toList();
+        List<Position> related = others.stream()
+                .filter(position -> PositionComparison.shareHistory(member.comparablePosition(), position))
+                .toList();
+        return (related.isEmpty() ? others : related).stream().anyMatch(member::isBehind);
+    }
+
+    static long lostMillis(ReceivedReport lastReport) {
+        long lossMillis = lastReport.data().isComplete()
+                ? 0
+                : lastReport.report().eligibility().lostMillis();
+        return lossMillis < 0 ? Long.MAX_VALUE : lossMillis;
+    }
+}

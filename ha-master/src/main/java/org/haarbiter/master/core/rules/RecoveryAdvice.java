@@ -1,0 +1,119 @@
+package org.haarbiter.master.core.rules;
+
+import java.util.ArrayList;
+import java.util.List;
+import org.haarbiter.common.model.ServerState;
+import org.haarbiter.master.core.observed.EligibilityCheck;
+import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.rules.Verdict.Block;
+import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.Member;
+import org.haarbiter.master.core.state.Phase;
+import org.jspecify.annotations.Nullable;
+
+/** Chooses the remedy for a group that needs an operator to name its primary. Stateless. */
+final class RecoveryAdvice {
+    private RecoveryAdvice() {}
+
+    /**
+     * The remedy when no lossless proof is possible: bring back the last writable server, which loses nothing, or
+     * accept data loss. {@link Remedy#NONE} if neither is possible.
+     */
+    static Remedy manualRecovery(GroupSnapshot snapshot) {
+        Group group = snapshot.adopted();
+        String steadyPrimary = group.phase() instanceof Phase.Steady ? group.primary() : null;
+        String member = mostAdvanced(snapshot, steadyPrimary);
+        if (member != null && EligibilityCheck.unconfirmedAddress(snapshot, member) != null) {
+            return Remedy.confirmAddress(snapshot, member);
+        }
+        Remedy promote = member == null
+                ? Remedy.NONE
+                : Remedy.run("To accept data loss", "promote " + group.name() + " " + member + " --accept-data-loss");
+        String lastWriter = group.history().writerHistory().lastWritable();
+        boolean mayReturn = group.members().containsKey(lastWriter)
+                && !group.isOutOfService(lastWriter)
+                && !snapshot.isInState(ServerState.RUNNING, lastWriter);
+        if (!mayReturn && EligibilityCheck.unconfirmedAddress(snapshot, lastWriter) != null) {
+            Remedy confirm = Remedy.confirmAddress(snapshot, lastWriter);
+            return new Remedy(promote.appendTo(confirm.text()), confirm.command());
+        }
+        return mayReturn ? promote.precededBy("Bring " + lastWriter + " back.") : promote;
+    }
+
+    /**
+     * The remedy that promotes one of these members, whose positions satisfy the group's durability, although the
+     * promotion policy excludes it. {@link RecoveryAdvice#manualRecovery} if there is no such member.
+     */
+    static Remedy overridePolicy(GroupSnapshot snapshot, List<ReceivedReport> members) {
+        List<ReceivedReport> excluded = CandidateFilter.excludedOnlyByPolicy(snapshot, members);
+        return excluded.isEmpty()
+                ? RecoveryAdvice.manualRecovery(snapshot)
+                : Remedy.run(
+                        "To override the promotion policy",
+                        "promote " + snapshot.name() + " "
+                                + CandidateRanking.best(snapshot, excluded)
+                                        .report()
+                                        .member());
+    }
+
+    /**
+     * The command that names the primary of an unadopted group; {@link Remedy#NONE} while no member is running.
+     *
+     * @param purpose as in {@link Remedy#run}
+     */
+    static Remedy manualAdoption(GroupSnapshot snapshot, String options, String purpose) {
+        String member = mostAdvanced(snapshot, null);
+        return member == null
+                ? Remedy.NONE
+                : Remedy.run(purpose, "promote " + snapshot.name() + " " + member + options);
+    }
+
+    /** The most advanced of the running members with complete data. */
+    static @Nullable String mostAdvanced(GroupSnapshot snapshot, @Nullable String excluded) {
+        Group group = snapshot.group();
+        List<ReceivedReport> candidates = new ArrayList<>();
+        for (ReceivedReport lastReport : snapshot.reports().values()) {
+            String member = lastReport.report().member();
+            boolean eligible = snapshot.isInState(ServerState.RUNNING, member)
+                    && lastReport.data().isValid()
+                    && !member.equals(excluded)
+                    && (group == null || (group.members().containsKey(member) && !group.isOutOfService(member)));
+            if (eligible) {
+                candidates.add(lastReport);
+            }
+        }
+        // A member with reused GTIDs only seems to be ahead.
+        if (group != null && !candidates.stream().allMatch(lastReport -> lastReport.hasReusedGtids(group))) {
+            candidates.removeIf(lastReport -> lastReport.hasReusedGtids(group));
+        }
+        // With these engines, a restarted server's position is not comparable with the others'.
+        boolean incomparable = group != null && group.positionKind().resyncsAutomatically() && !candidates.isEmpty();
+        ReceivedReport newest = null;
+        for (ReceivedReport lastReport :
+                incomparable ? PositionComparison.withLeastLoss(snapshot, candidates) : candidates) {
+            newest = newest == null || isAhead(lastReport, newest) ? lastReport : newest;
+        }
+        return newest == null ? null : newest.report().member();
+    }
+
+    private static boolean isAhead(ReceivedReport member, ReceivedReport other) {
+        return member.report().positionKind() == other.report().positionKind()
+                && member.received().covers(other.received())
+                && !other.received().covers(member.received());
+    }
+
+    /** Blocks if only the promotion policy prevents the selection of one of these members; otherwise null. */
+    static @Nullable Block blockedByPolicy(
+            GroupSnapshot snapshot, Phase.Sealing sealing, List<ReceivedReport> members) {
+        List<ReceivedReport> excluded = CandidateFilter.excludedOnlyByPolicy(snapshot, members);
+        if (excluded.isEmpty() || sealing.target() != null) {
+            return null;
+        }
+        Member best = snapshot.adopted()
+                .member(CandidateRanking.best(snapshot, excluded).report().member());
+        return new Block(
+                best.name() + " has the newest data, but " + EligibilityCheck.policyExclusion(snapshot, best),
+                RecoveryAdvice.overridePolicy(snapshot, excluded));
+    }
+}

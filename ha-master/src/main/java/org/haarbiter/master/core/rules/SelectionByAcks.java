@@ -1,0 +1,94 @@
+package org.haarbiter.master.core.rules;
+
+import java.util.List;
+import org.haarbiter.common.model.Proof;
+import org.haarbiter.common.model.position.Position;
+import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.rules.Verdict.Block;
+import org.haarbiter.master.core.rules.Verdict.Fire;
+import org.haarbiter.master.core.state.Group;
+import org.jspecify.annotations.Nullable;
+
+/** The steps of {@link CandidateSelector} for a lossless MySQL or MariaDB group. Stateless. */
+final class SelectionByAcks {
+    private SelectionByAcks() {}
+
+    /** The most advanced replica, or a catch-up from it, once the lossless proof holds. */
+    static @Nullable Verdict sealedQuorum(Selection selection) {
+        GroupSnapshot snapshot = selection.snapshot();
+        Group group = selection.group();
+        List<ReceivedReport> proved = proved(selection);
+        if (proved.isEmpty()) {
+            return null;
+        }
+        String fenceProof = selection.fenceProof();
+        String evidence = LosslessProof.countComplete(snapshot, selection.sealed()) + " of "
+                + group.replicas().size() + " replicas are sealed, commits required " + group.requiredAcks()
+                + " ack(s), and it is the most advanced" + (fenceProof == null ? "" : "; " + fenceProof);
+        Proof proof = ProofBuilder.lossless(snapshot, Proof.Basis.SEALED_QUORUM, evidence);
+        Fire catchUp = FailoverCatchUp.start(snapshot, selection.sealing(), selection.sealed(), proved, proof);
+        List<ReceivedReport> candidates = selection.eligible(proved);
+        return catchUp != null || candidates.isEmpty()
+                ? catchUp
+                : selection.select(CandidateRanking.best(snapshot, candidates), proof);
+    }
+
+    /** The replicas that have every acknowledged write, whether eligible or not. Model rules: {@code MOST_ADVANCED}, {@code MIN_POSITION}. */
+    private static List<ReceivedReport> proved(Selection selection) {
+        if (LosslessProof.proofGap(selection.snapshot(), selection.sealed()) != null) {
+            return List.of();
+        }
+        Position minPosition = selection.group().parsedMinPosition();
+        return PositionComparison.mostAdvanced(selection.snapshot(), selection.sealed()).stream()
+                .filter(replica -> replica.received().covers(minPosition))
+                .toList();
+    }
+
+    /** The old primary, if it is back with every acknowledged write. */
+    static @Nullable Verdict oldPrimary(Selection selection) {
+        ReceivedReport oldPrimary = selection.oldPrimary();
+        return oldPrimary != null
+                        && CandidateFilter.isEligibleAgain(selection.snapshot(), oldPrimary, selection.sealing())
+                ? selection.select(oldPrimary, ProofBuilder.ownHistory(selection.snapshot()))
+                : null;
+    }
+
+    /** The most advanced member, once all are back. */
+    static @Nullable Verdict mostAdvancedOfAll(Selection selection) {
+        ReceivedReport newest = LosslessProof.mostAdvancedOfAll(selection.snapshot(), selection.sealing());
+        if (newest == null) {
+            return null;
+        }
+        String outside = selection.group().primaryTerm().unmanagedAcks();
+        String explanation =
+                "all servers of the group are back, and it is the most advanced: writes lost in the restarts"
+                        + (outside.isEmpty() ? " exist on no server" : " can exist only on " + outside);
+        return selection.select(
+                newest, ProofBuilder.unbounded(selection.snapshot(), Proof.Basis.ALL_MEMBERS, explanation));
+    }
+
+    /** Why no step has selected a candidate. */
+    static Block explainFailure(Selection selection) {
+        GroupSnapshot snapshot = selection.snapshot();
+        Block excluded = RecoveryAdvice.blockedByPolicy(snapshot, selection.sealing(), proved(selection));
+        if (excluded != null) {
+            return excluded;
+        }
+        String proofGap = LosslessProof.proofGap(snapshot, selection.sealed());
+        return new Block(
+                "cannot prove that no write is lost: "
+                        + (proofGap != null ? proofGap : noProvedCandidateReason(selection))
+                        + LosslessProof.describeRestores(snapshot, selection.sealed()),
+                RecoveryAdvice.manualRecovery(snapshot));
+    }
+
+    private static String noProvedCandidateReason(Selection selection) {
+        Position minPosition = selection.group().parsedMinPosition();
+        return !selection.sealed().isEmpty()
+                        && selection.sealed().stream()
+                                .noneMatch(replica -> replica.received().covers(minPosition))
+                ? "no sealed replica has " + minPosition.abbreviated() + ", which may contain acknowledged writes"
+                : selection.noCandidateReason();
+    }
+}

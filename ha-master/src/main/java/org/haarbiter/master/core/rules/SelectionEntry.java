@@ -1,0 +1,78 @@
+package org.haarbiter.master.core.rules;
+
+import java.util.List;
+import java.util.SortedSet;
+import java.util.TreeSet;
+import org.haarbiter.common.model.Proof;
+import org.haarbiter.common.model.position.Position;
+import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.rules.Verdict.Fire;
+import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.Phase;
+import org.haarbiter.master.core.state.SwitchEntries.CandidateSelected;
+
+/** Builds the log entry that selects a primary, with the members that may keep replicating. Stateless. */
+final class SelectionEntry {
+    private SelectionEntry() {}
+
+    /**
+     * The entry that selects a candidate.
+     *
+     * @param targetPosition what the candidate must apply before it becomes writable
+     * @param sealed the replicas whose positions are final. The others stop counting (model rule {@code DROP_UNSEALED})
+     */
+    static Fire select(
+            GroupSnapshot snapshot,
+            ReceivedReport candidate,
+            Position targetPosition,
+            List<ReceivedReport> sealed,
+            Proof proof) {
+        Group group = snapshot.adopted();
+        TreeSet<String> compatible = new TreeSet<>();
+        // A primary's replicas cannot be ahead of it unless it has lost data. For any other candidate, only sealed
+        // positions count. A restarted SQL server may have been restored unnoticed.
+        boolean primaryKeepsAll = candidate.report().member().equals(group.primary())
+                && targetPosition.covers(candidate.received())
+                && !(group.positionKind().gtidBased() && candidate.wasRestarted(group))
+                && (candidate.data().isComplete()
+                        || candidate.report().eligibility().lostMillis() == 0);
+        if (primaryKeepsAll || group.phase() instanceof Phase.Draining) {
+            group.replicas().forEach(m -> compatible.add(m.name()));
+        } else {
+            sealed.stream()
+                    .filter(r -> targetPosition.covers(group.committedPart(r.received())))
+                    .forEach(r -> compatible.add(r.report().member()));
+        }
+        if (group.phase() instanceof Phase.Sealing sealing && sealing.catchUp() != null) {
+            updateCompatible(group, sealing.catchUp(), targetPosition, compatible);
+        }
+        Proof explained = proof.append(
+                CandidateRanking.describePreference(snapshot, candidate.report().member()));
+        return new Fire(
+                new CandidateSelected(
+                        group.name(),
+                        group.epoch(),
+                        candidate.report().member(),
+                        candidate.report().instance(),
+                        candidate.report().serverId(),
+                        0,
+                        targetPosition.toString(),
+                        compatible,
+                        explained,
+                        snapshot.timestamps().phaseMicros(),
+                        snapshot.evidence(),
+                        snapshot.timestampMillis()),
+                candidate.report().member() + " is selected: " + explained.explanation());
+    }
+
+    /** Corrects which members are compatible with a candidate. One that was catching up may have more than it has reported. */
+    private static void updateCompatible(
+            Group group, Phase.CatchUp catchUp, Position candidate, SortedSet<String> compatible) {
+        if (candidate.covers(group.positionKind().parse(catchUp.position()))) {
+            compatible.addAll(catchUp.replicas());
+        } else {
+            compatible.removeAll(catchUp.replicas());
+        }
+    }
+}

@@ -1,0 +1,20 @@
+package org.haarbiter.master.core.state;
+
+import org.jspecify.annotations.Nullable;
+
+/**
+ * How a member's history may differ from the group's, from the switch that leaves it behind until it rejoins.
+ *
+ * @param mayHaveErrant true if it missed a switch. Other out-of-sync members have not diverged
+ * @param proved false if the group left it behind without a lossless proof, so that its errant transactions may be acknowledged writes
+ * @param fork where the group continued without it; null unless positions are GTIDs. It outlasts the member's removal
+ */
+public record Divergence(
+        boolean mayHaveErrant, boolean proved, @Nullable Fork fork) {
+    /** The member was not left behind. */
+    static final Divergence NONE = new Divergence(false, true, null);
+
+    Divergence withFork(@Nullable Fork newFork) {
+        return new Divergence(mayHaveErrant, proved, newFork);
+    }
+}

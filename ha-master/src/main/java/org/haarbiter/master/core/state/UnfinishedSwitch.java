@@ -1,0 +1,16 @@
+package org.haarbiter.master.core.state;
+
+import org.haarbiter.common.model.DataLoss;
+import org.haarbiter.common.model.Proof;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What a group keeps from the start of a switch until a primary is writable. A switch that supersedes another continues it, so that the
+ * one that completes accounts for both.
+ *
+ * @param outage the time without writes
+ * @param loss what may be lost so far, by a failure of the old primary's log or by a selection
+ * @param proof the proof of the latest selection; null before the first
+ */
+public record UnfinishedSwitch(
+        WriteOutage outage, DataLoss loss, @Nullable Proof proof) {}
