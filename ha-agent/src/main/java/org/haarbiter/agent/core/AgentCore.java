@@ -18,6 +18,7 @@ import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.PeerLeaseRequest;
 import org.haarbiter.common.model.PeerLeaseResponse;
 import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.RoleGoal;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.TargetRole;
 import org.haarbiter.common.model.WatchdogStatus;
@@ -329,8 +330,8 @@ public final class AgentCore {
     public boolean isPositionAwaited() {
         Goal currentGoal = goal;
         return currentGoal != null
-                && ((currentGoal.role() == TargetRole.REPLICA
-                                && !currentGoal.targetPosition().isEmpty())
+                && ((currentGoal.target() instanceof RoleGoal.Replica replica
+                                && !replica.position().isEmpty())
                         || (currentGoal.role() == TargetRole.SEALED
                                 && capabilities.positionKind().streamed()));
     }

@@ -13,6 +13,7 @@ import org.haarbiter.common.model.PreparationTask;
 import org.haarbiter.common.model.PreparationTask.Action;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.RoleGoal;
 import org.haarbiter.common.model.TargetRole;
 import org.haarbiter.common.model.position.Position;
 import org.jspecify.annotations.Nullable;
@@ -375,21 +376,22 @@ final class Reconciler {
             // A fenced member is also sealed. Otherwise events from its old source and its own pending commits could
             // make it diverge from the new primary after its position was compared.
             case FENCED, SEALED -> state.sealedEpoch() == goal.epoch() ? donorStep(goal) : new Step.Seal(goal.epoch());
-            case REBUILT -> rebuildStep(server, goal, nowNanos);
-            case PRIMARY -> primaryStep(server, fullResponseNanos, goal, nowNanos);
+            case REBUILT -> rebuildStep(server, goal, (RoleGoal.Rebuild) goal.target(), nowNanos);
+            case PRIMARY -> primaryStep(server, fullResponseNanos, goal, (RoleGoal.Primary) goal.target(), nowNanos);
             case DRAINED -> state.fencedEpoch() == goal.epoch() ? null : new Step.Drain(goal.epoch());
             case KILLED -> new Step.Kill(goal.epoch());
             case REPLICA -> {
-                HostPort source = Objects.requireNonNull(goal.source());
+                RoleGoal.Replica replica = (RoleGoal.Replica) goal.target();
+                HostPort source = replica.source();
                 boolean reconnect = source.equals(movedSource);
                 Step.Follow follow =
-                        new Step.Follow(goal.epoch(), new FollowRequest(source, goal.sendsAcks(), reconnect));
+                        new Step.Follow(goal.epoch(), new FollowRequest(source, replica.sendsAcks(), reconnect));
                 boolean converged = !reconnect
                         && lastFollow instanceof Step.Follow before
                         && before.request().source().equals(source)
-                        && before.request().sendsAcks() == goal.sendsAcks()
+                        && before.request().sendsAcks() == replica.sendsAcks()
                         && replicatesFromSource(server, goal)
-                        && server.sendsAcks() == goal.sendsAcks()
+                        && server.sendsAcks() == replica.sendsAcks()
                         && !server.writable();
                 yield converged || isBeingRestarted(server, goal) ? null : follow;
             }
@@ -407,7 +409,11 @@ final class Reconciler {
     }
 
     private @Nullable Step donorStep(Goal goal) {
-        return servingReplicas || goal.targetPosition().isEmpty() ? null : new Step.ServeReplicas(goal.epoch());
+        return goal.target() instanceof RoleGoal.Sealed sealed
+                        && !sealed.position().isEmpty()
+                        && !servingReplicas
+                ? new Step.ServeReplicas(goal.epoch())
+                : null;
     }
 
     /** True if the replica's replication stops only because of a planned restart. MySQL may hang if it is started during a shutdown. */
@@ -429,17 +435,16 @@ final class Reconciler {
      * rebuilt until a rebuild completes, because rows may be missing regardless of its position. An agent that restarts
      * after the rebuild but before the member joins rebuilds again. An automatic attempt is not repeated.
      */
-    private @Nullable Step rebuildStep(Observation server, Goal goal, long nowNanos) {
+    private @Nullable Step rebuildStep(Observation server, Goal goal, RoleGoal.Rebuild rebuild, long nowNanos) {
         if (server.hasValidData() && state.sealedEpoch() != goal.epoch()) {
             return new Step.Seal(goal.epoch());
         }
         Position received = capabilities.positionKind().parse(server.received());
-        String primaryPosition = Objects.requireNonNullElse(goal.primaryPosition(), "");
         boolean complete = isRebuilt(goal)
                 && server.hasValidData()
-                && capabilities.positionKind().parse(primaryPosition).covers(received)
+                && capabilities.positionKind().parse(rebuild.primaryPosition()).covers(received)
                 && capabilities.positionKind().parse(server.applied()).covers(received)
-                && received.canResumeFrom(capabilities.positionKind().parse(goal.targetPosition()));
+                && received.canResumeFrom(capabilities.positionKind().parse(rebuild.position()));
         // A freshly rebuilt server may be ahead of the last primary position that the leader has received.
         boolean mustWait = goal.isAutomaticRebuild()
                 ? rebuildAttempted
@@ -448,13 +453,14 @@ final class Reconciler {
                 ? null
                 : new Step.Rebuild(
                         goal.epoch(),
-                        Objects.requireNonNull(goal.source()),
-                        primaryPosition,
+                        rebuild.source(),
+                        rebuild.primaryPosition(),
                         server.validity().hasOwnData(),
-                        goal.rebuildMibPerSecond());
+                        rebuild.maxMibPerSecond());
     }
 
-    private @Nullable Step primaryStep(Observation server, long fullResponseNanos, Goal goal, long nowNanos) {
+    private @Nullable Step primaryStep(
+            Observation server, long fullResponseNanos, Goal goal, RoleGoal.Primary primary, long nowNanos) {
         boolean writable = state.writableEpoch() == goal.epoch();
         if ((!writable || reflectsWritesEnabled(fullResponseNanos)) && acks.hasUnreportedShortfall(server, goal)) {
             return null;
@@ -463,7 +469,7 @@ final class Reconciler {
             return null;
         }
         if (!writable) {
-            if (server.writable() && goal.targetPosition().isEmpty() && server.requiredAcks() == goal.requiredAcks()) {
+            if (server.writable() && primary.position().isEmpty() && server.requiredAcks() == goal.requiredAcks()) {
                 // A new agent on a writable primary, or the same primary in a new epoch: no promotion is needed.
                 onWritesEnabled(goal.epoch(), goal.requiredAcks(), nowNanos);
                 state = state.afterPromotionFinished(goal.epoch());
@@ -471,7 +477,7 @@ final class Reconciler {
             }
             return lease.allows(goal.epoch(), nowNanos)
                     ? new Step.Promote(
-                            goal.epoch(), new PromoteRequest(goal.epoch(), goal.targetPosition(), goal.requiredAcks()))
+                            goal.epoch(), new PromoteRequest(goal.epoch(), primary.position(), goal.requiredAcks()))
                     : null;
         }
         if (!reflectsWritesEnabled(fullResponseNanos)) {

@@ -6,7 +6,7 @@ import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
-import org.haarbiter.common.model.TargetRole;
+import org.haarbiter.common.model.RoleGoal;
 
 /** Tracks external changes to server settings, and reports them to operators for a while after they were reverted. */
 final class RevertedSettings {
@@ -30,10 +30,10 @@ final class RevertedSettings {
 
     /** Detects external changes to a replica in steady state. Called only while no step is running. */
     void detectReplicaDrift(Observation before, Observation current, Goal goal, long startNanos) {
-        if (goal.role() != TargetRole.REPLICA || !Reconciler.replicatesFromSource(before, goal)) {
+        if (!(goal.target() instanceof RoleGoal.Replica replica) || !Reconciler.replicatesFromSource(before, goal)) {
             return;
         }
-        if (before.sendsAcks() == goal.sendsAcks() && current.sendsAcks() != goal.sendsAcks()) {
+        if (before.sendsAcks() == replica.sendsAcks() && current.sendsAcks() != replica.sendsAcks()) {
             recordDrift(
                     "acks-sent",
                     "Acknowledgements were turned " + (current.sendsAcks() ? "on" : "off")

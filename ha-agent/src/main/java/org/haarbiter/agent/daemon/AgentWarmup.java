@@ -3,6 +3,7 @@ package org.haarbiter.agent.daemon;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.TreeMap;
 import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.agent.core.AgentCore;
@@ -26,6 +27,7 @@ import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ReplicaConnections;
 import org.haarbiter.common.model.ReplicationStatus;
 import org.haarbiter.common.model.ResourceUsage;
+import org.haarbiter.common.model.RoleGoal;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ServerStatus;
 import org.haarbiter.common.model.TargetRole;
@@ -111,19 +113,17 @@ final class AgentWarmup {
     }
 
     private void reach(long epoch, TargetRole role, @Nullable HostPort newSource) throws WireException {
-        boolean primary = role == TargetRole.PRIMARY;
-        Goal goal = new Goal(
-                        1,
-                        epoch,
-                        role,
-                        newSource,
-                        primary ? POSITION : "",
-                        primary ? LEASE_MILLIS : 0,
-                        1,
-                        true,
-                        POSITION,
-                        primary ? new PeerList(List.of(new Peer("peer", OLD_PRIMARY)), true) : PeerList.NONE,
-                        NAME)
+        RoleGoal target = switch (role) {
+            case PRIMARY ->
+                new RoleGoal.Primary(
+                        POSITION, LEASE_MILLIS, 1, new PeerList(List.of(new Peer("peer", OLD_PRIMARY)), true));
+            case REPLICA -> new RoleGoal.Replica(Objects.requireNonNull(newSource), true, "", POSITION, PeerList.NONE);
+            case SEALED -> new RoleGoal.Sealed("");
+            case FENCED -> RoleGoal.Fenced.UNDECIDED;
+            case DRAINED -> new RoleGoal.Drained();
+            default -> throw new IllegalArgumentException("no failover or switchover has the role " + role);
+        };
+        Goal goal = new Goal(1, epoch, target, NAME)
                 .withOtherMembers(new TreeMap<>(Map.of("peer", OLD_PRIMARY)))
                 .withStamp(new EpochStamp(1, epoch, sequence, 1, NAME));
         core.onResponse(link.transfer(new HeartbeatResponse(1, sequence, goal)), tick());

@@ -8,6 +8,7 @@ import org.haarbiter.agent.engine.LogTruncator;
 import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.RoleGoal;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.TargetRole;
 import org.haarbiter.common.time.Ticker;
@@ -140,11 +141,13 @@ final class StartHookHandler {
                 && goal.epoch() > crashed.epoch()
                 && !goal.stamp().primary().isEmpty()
                 && !goal.stamp().primary().equals(member);
-        if (goal != null && goal.keepsLog()) {
+        RoleGoal.Fenced fenced =
+                goal != null && goal.target() instanceof RoleGoal.Fenced target ? target : RoleGoal.Fenced.UNDECIDED;
+        if (fenced.keepsLog()) {
             throw new EngineException(
                     "the member is out of service, automation is paused, or the failover was not proved lossless");
         }
-        String position = goal == null ? null : goal.primaryPosition();
+        String position = fenced.truncateTo();
         if (replaced && position != null) {
             return truncator.truncate(position);
         }

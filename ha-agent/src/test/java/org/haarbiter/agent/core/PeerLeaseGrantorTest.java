@@ -7,7 +7,7 @@ import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.PeerLeaseRequest;
 import org.haarbiter.common.model.PeerList;
-import org.haarbiter.common.model.TargetRole;
+import org.haarbiter.common.model.RoleGoal;
 import org.junit.jupiter.api.Test;
 
 /** An attacker with one agent's key requests peer leases in order to block failover when the primary's host fails. */
@@ -23,7 +23,7 @@ class PeerLeaseGrantorTest {
             0);
 
     private final Goal replicaGoal =
-            new Goal(1, 4, TargetRole.REPLICA, PRIMARY, "", 0, 0, true, null, PeerList.NONE, "follows a");
+            new Goal(1, 4, new RoleGoal.Replica(PRIMARY, true, "", null, PeerList.NONE), "follows a");
 
     private String rejection(long epoch, long leaseMillis, Predicate<String> isAtHost) {
         return grantor.respond(

@@ -9,7 +9,7 @@ import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Peer;
 import org.haarbiter.common.model.PeerList;
-import org.haarbiter.common.model.TargetRole;
+import org.haarbiter.common.model.RoleGoal;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
@@ -121,6 +121,6 @@ class PrimaryProberTest {
 
     private static Goal goal(long epoch, String primary) {
         PeerList peers = new PeerList(List.of(new Peer(primary, new HostPort(primary, 7401))), false);
-        return new Goal(1, epoch, TargetRole.REPLICA, new HostPort(primary, 3306), "", 0, 0, true, null, peers, "");
+        return new Goal(1, epoch, new RoleGoal.Replica(new HostPort(primary, 3306), true, "", null, peers), "");
     }
 }

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.common.model.PeerList;
+import org.haarbiter.common.model.RoleGoal;
 import org.haarbiter.common.model.TargetRole;
 import org.junit.jupiter.api.Test;
 
@@ -12,18 +12,9 @@ class RebuildStepTest {
     private static final HostPort DONOR = new HostPort("db2", 3306);
 
     private static Goal goal(TargetRole role, long epoch) {
-        return new Goal(
-                1,
-                epoch,
-                role,
-                role == TargetRole.REBUILT ? DONOR : null,
-                "",
-                0,
-                0,
-                false,
-                null,
-                PeerList.NONE,
-                "test");
+        RoleGoal target =
+                role == TargetRole.REBUILT ? new RoleGoal.Rebuild(DONOR, "", "", false, 0) : RoleGoal.Fenced.UNDECIDED;
+        return new Goal(1, epoch, target, "test");
     }
 
     @Test

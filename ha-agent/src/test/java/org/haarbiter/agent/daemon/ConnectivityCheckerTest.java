@@ -10,9 +10,8 @@ import java.util.concurrent.TimeUnit;
 import org.haarbiter.common.model.ConnectivityFailure;
 import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.common.model.PeerList;
 import org.haarbiter.common.model.ReplicationStatus;
-import org.haarbiter.common.model.TargetRole;
+import org.haarbiter.common.model.RoleGoal;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -38,8 +37,7 @@ class ConnectivityCheckerTest {
     }
 
     private void setMembers(Map<String, HostPort> others) {
-        checker.onGoal(new Goal(1, 1, TargetRole.OBSERVE, null, "", 0, 0, false, null, PeerList.NONE, "")
-                .withOtherMembers(new TreeMap<>(others)));
+        checker.onGoal(new Goal(1, 1, new RoleGoal.Observe(false), "").withOtherMembers(new TreeMap<>(others)));
     }
 
     private void advanceSeconds(int count) {

@@ -15,6 +15,7 @@ import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.PeerLeaseStatus;
 import org.haarbiter.common.model.PeerList;
 import org.haarbiter.common.model.ReplicationStatus;
+import org.haarbiter.common.model.RoleGoal;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ServerStatus;
 import org.haarbiter.common.model.TargetRole;
@@ -68,8 +69,12 @@ class StartHookHandlerTest {
 
     private static Goal goal(
             TargetRole role, long group, long epoch, String primary, @Nullable String position, int acks) {
-        return new Goal(1, epoch, role, null, "", 0, acks, false, position, PeerList.NONE, "")
-                .withStamp(new EpochStamp(group, epoch, 1, 1, primary));
+        RoleGoal target = switch (role) {
+            case PRIMARY -> new RoleGoal.Primary("", 0, acks, PeerList.NONE);
+            case FENCED -> new RoleGoal.Fenced(position, false);
+            default -> new RoleGoal.Replica(new HostPort(primary, 3306), true, "", position, PeerList.NONE);
+        };
+        return new Goal(1, epoch, target, "").withStamp(new EpochStamp(group, epoch, 1, 1, primary));
     }
 
     /** Sends two heartbeats, a minute apart. */
@@ -121,7 +126,10 @@ class StartHookHandlerTest {
 
     @Test
     void startsAtOnceIfLeaderForbidsTruncation() {
-        run(ServerState.DEAD, goal(TargetRole.FENCED, 7, 4, "db2", null, 0).keepingLog(), true);
+        run(
+                ServerState.DEAD,
+                goal(TargetRole.FENCED, 7, 4, "db2", null, 0).withTarget(new RoleGoal.Fenced(null, true)),
+                true);
         assertThat(calls).containsExactly("start");
     }
 

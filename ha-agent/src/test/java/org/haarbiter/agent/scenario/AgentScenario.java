@@ -26,6 +26,7 @@ import org.haarbiter.common.model.PeerList;
 import org.haarbiter.common.model.PreparationTask;
 import org.haarbiter.common.model.PreparationTask.Action;
 import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.RoleGoal;
 import org.haarbiter.common.model.ServerChange.Purpose;
 import org.haarbiter.common.model.TargetRole;
 import org.haarbiter.common.model.position.PositionKind;
@@ -340,19 +341,30 @@ final class AgentScenario {
         if (role == TargetRole.REPLICA && source == null) {
             throw line.error("a replica needs source=MEMBER");
         }
-        Goal goal = new Goal(
-                        term,
-                        epoch,
-                        role,
-                        source,
-                        targetPosition,
-                        lease,
-                        requiredAcks,
+        RoleGoal target = switch (role) {
+            case OBSERVE -> new RoleGoal.Observe(false);
+            case PRIMARY -> new RoleGoal.Primary(targetPosition, lease, requiredAcks, peerList(peers, peerLease));
+            case REPLICA ->
+                new RoleGoal.Replica(
+                        Objects.requireNonNull(source),
                         sendsAcks,
+                        targetPosition,
                         position,
-                        peerList(peers, peerLease),
-                        "the leader's goal")
-                .withRebuildLimit(mibPerSecond);
+                        peerList(peers, peerLease));
+            case SEALED -> new RoleGoal.Sealed(targetPosition);
+            case FENCED -> new RoleGoal.Fenced(position, false);
+            case DRAINED -> new RoleGoal.Drained();
+            case REBUILT ->
+                new RoleGoal.Rebuild(
+                        Objects.requireNonNull(source),
+                        targetPosition,
+                        Objects.requireNonNullElse(position, ""),
+                        mibPerSecond > 0,
+                        mibPerSecond);
+            case KILLED -> new RoleGoal.Kill();
+            case ELECT, ELECT_FORCED, TAKE_OVER -> new RoleGoal.Elect(role, Objects.requireNonNull(source), lease);
+        };
+        Goal goal = new Goal(term, epoch, target, "the leader's goal");
         if (restart) {
             goal = goal.withTask(new PreparationTask(
                     1, Purpose.RELEASE, Action.RESTART, 0, agent.report().instance()));

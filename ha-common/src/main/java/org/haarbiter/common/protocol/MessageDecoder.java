@@ -33,6 +33,7 @@ import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ReplicaConnections;
 import org.haarbiter.common.model.ReplicationStatus;
 import org.haarbiter.common.model.ResourceUsage;
+import org.haarbiter.common.model.RoleGoal;
 import org.haarbiter.common.model.ServerChange;
 import org.haarbiter.common.model.ServerChange.Method;
 import org.haarbiter.common.model.ServerChange.Purpose;
@@ -375,23 +376,11 @@ public final class MessageDecoder {
         return new Goal(
                 nonNegative("goal.term", message.getTerm()),
                 nonNegative("goal.epoch", message.getEpoch()),
-                role(message.getRoleValue(), message.getRole()),
-                message.hasSource() ? hostPort("goal.source", true, message.getSource()) : null,
-                bounded("goal.target_position", message.getTargetPosition(), WireLimits.MAX_POSITION),
-                nonNegative("goal.lease_millis", message.getLeaseMillis()),
-                (int) nonNegative("goal.required_acks", message.getRequiredAcks()),
-                message.getSendsAcks(),
-                !message.hasPrimaryPosition()
-                        ? null
-                        : bounded("goal.primary_position", message.getPrimaryPosition(), WireLimits.MAX_POSITION),
-                peers(message.getPeers()),
+                target(message),
                 bounded("goal.reason", message.getReason(), WireLimits.MAX_TEXT),
                 otherMembers,
                 stamp("goal.stamp", message.getStamp()),
-                message.hasTask() ? task(message.getTask()) : null,
-                message.getReleased(),
-                (int) nonNegative("goal.rebuild_mib_per_second", message.getRebuildMibPerSecond()),
-                message.getKeepsLog());
+                message.hasTask() ? task(message.getTask()) : null);
     }
 
     /**
@@ -561,21 +550,67 @@ public final class MessageDecoder {
         };
     }
 
-    private static TargetRole role(int number, TargetRoleMessage message) throws WireException {
-        return switch (message) {
-            case ROLE_OBSERVE -> TargetRole.OBSERVE;
-            case ROLE_PRIMARY -> TargetRole.PRIMARY;
-            case ROLE_REPLICA -> TargetRole.REPLICA;
-            case ROLE_SEALED -> TargetRole.SEALED;
-            case ROLE_FENCED -> TargetRole.FENCED;
-            case ROLE_DRAINED -> TargetRole.DRAINED;
-            case ROLE_REBUILT -> TargetRole.REBUILT;
-            case ROLE_KILLED -> TargetRole.KILLED;
-            case ROLE_ELECT -> TargetRole.ELECT;
-            case ROLE_ELECT_FORCED -> TargetRole.ELECT_FORCED;
-            case ROLE_TAKE_OVER -> TargetRole.TAKE_OVER;
-            case UNRECOGNIZED -> throw new WireException("goal.role", number, "0 to 7, or 65 to 67");
+    private static RoleGoal target(GoalMessage message) throws WireException {
+        return switch (message.getTargetCase()) {
+            case OBSERVE -> new RoleGoal.Observe(message.getObserve().getReleased());
+            case PRIMARY -> primary(message.getPrimary());
+            case REPLICA -> replica(message.getReplica());
+            case SEALED ->
+                new RoleGoal.Sealed(
+                        goalPosition("sealed.position", message.getSealed().getPosition()));
+            case FENCED -> fenced(message.getFenced());
+            case DRAINED -> new RoleGoal.Drained();
+            case REBUILD -> rebuild(message.getRebuild());
+            case KILL -> new RoleGoal.Kill();
+            case ELECT -> elect(message.getElect());
+            case TARGET_NOT_SET -> throw new WireException("goal.target", "missing", "a known role");
         };
+    }
+
+    private static RoleGoal primary(GoalMessage.PrimaryMessage message) throws WireException {
+        return new RoleGoal.Primary(
+                goalPosition("primary.position", message.getPosition()),
+                nonNegative("goal.primary.lease_millis", message.getLeaseMillis()),
+                (int) nonNegative("goal.primary.required_acks", message.getRequiredAcks()),
+                peers(message.getPeers()));
+    }
+
+    private static RoleGoal replica(GoalMessage.ReplicaMessage message) throws WireException {
+        return new RoleGoal.Replica(
+                hostPort("goal.replica.source", message.hasSource(), message.getSource()),
+                message.getSendsAcks(),
+                goalPosition("replica.position", message.getPosition()),
+                message.hasPrimaryPosition()
+                        ? goalPosition("replica.primary_position", message.getPrimaryPosition())
+                        : null,
+                peers(message.getPeers()));
+    }
+
+    private static RoleGoal fenced(GoalMessage.FencedMessage message) throws WireException {
+        return new RoleGoal.Fenced(
+                message.hasTruncateTo() ? goalPosition("fenced.truncate_to", message.getTruncateTo()) : null,
+                message.getKeepsLog());
+    }
+
+    private static RoleGoal rebuild(GoalMessage.RebuildMessage message) throws WireException {
+        return new RoleGoal.Rebuild(
+                hostPort("goal.rebuild.source", message.hasSource(), message.getSource()),
+                goalPosition("rebuild.position", message.getPosition()),
+                goalPosition("rebuild.primary_position", message.getPrimaryPosition()),
+                message.getAutomatic(),
+                (int) nonNegative("goal.rebuild.max_mib_per_second", message.getMaxMibPerSecond()));
+    }
+
+    private static RoleGoal elect(GoalMessage.ElectMessage message) throws WireException {
+        TargetRole[] elections = {TargetRole.ELECT, TargetRole.ELECT_FORCED, TargetRole.TAKE_OVER};
+        return new RoleGoal.Elect(
+                constant("goal.elect.role", elections, message.getRole()),
+                hostPort("goal.elect.source", message.hasSource(), message.getSource()),
+                nonNegative("goal.elect.lease_millis", message.getLeaseMillis()));
+    }
+
+    private static String goalPosition(String field, String text) throws WireException {
+        return bounded("goal." + field, text, WireLimits.MAX_POSITION);
     }
 
     private static WatchdogStatus.Kind watchdogKind(int number, WatchdogKindMessage message) throws WireException {

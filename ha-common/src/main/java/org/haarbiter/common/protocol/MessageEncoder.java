@@ -22,12 +22,12 @@ import org.haarbiter.common.model.PreparationTask;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ReplicaConnections;
 import org.haarbiter.common.model.ResourceUsage;
+import org.haarbiter.common.model.RoleGoal;
 import org.haarbiter.common.model.Roster;
 import org.haarbiter.common.model.ServerChange;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.Severity;
 import org.haarbiter.common.model.ShardStatus;
-import org.haarbiter.common.model.TargetRole;
 import org.haarbiter.common.model.WatchdogStatus;
 import org.haarbiter.common.model.position.PositionKind;
 import org.haarbiter.common.model.text.TextSanitizer;
@@ -393,23 +393,11 @@ public final class MessageEncoder {
         GoalMessage.Builder message = GoalMessage.newBuilder()
                 .setTerm(goal.term())
                 .setEpoch(goal.epoch())
-                .setRole(encode(goal.role()))
-                .setTargetPosition(goal.targetPosition())
-                .setLeaseMillis(goal.leaseMillis())
-                .setRequiredAcks(goal.requiredAcks())
-                .setSendsAcks(goal.sendsAcks())
-                .setPeers(encode(goal.peers()))
                 .setReason(truncate(goal.reason()))
                 .setStamp(encode(goal.stamp()));
         goal.otherMembers()
                 .forEach((member, address) -> message.addOtherMembers(
                         NodeAddressMessage.newBuilder().setName(member).setAddress(encode(address))));
-        message.setReleased(goal.released());
-        message.setKeepsLog(goal.keepsLog());
-        message.setRebuildMibPerSecond(goal.rebuildMibPerSecond());
-        if (goal.primaryPosition() != null) {
-            message.setPrimaryPosition(goal.primaryPosition());
-        }
         PreparationTask task = goal.task();
         if (task != null) {
             message.setTask(PreparationTaskMessage.newBuilder()
@@ -419,11 +407,7 @@ public final class MessageEncoder {
                     .setStage(task.stage())
                     .setInstance(task.instance()));
         }
-        HostPort source = goal.source();
-        if (source != null) {
-            message.setSource(encode(source));
-        }
-        return message.build();
+        return withTarget(message, goal.target()).build();
     }
 
     private static HostPortMessage encode(HostPort endpoint) {
@@ -444,20 +428,60 @@ public final class MessageEncoder {
         };
     }
 
-    private static TargetRoleMessage encode(TargetRole role) {
-        return switch (role) {
-            case OBSERVE -> TargetRoleMessage.ROLE_OBSERVE;
-            case PRIMARY -> TargetRoleMessage.ROLE_PRIMARY;
-            case REPLICA -> TargetRoleMessage.ROLE_REPLICA;
-            case SEALED -> TargetRoleMessage.ROLE_SEALED;
-            case FENCED -> TargetRoleMessage.ROLE_FENCED;
-            case DRAINED -> TargetRoleMessage.ROLE_DRAINED;
-            case REBUILT -> TargetRoleMessage.ROLE_REBUILT;
-            case KILLED -> TargetRoleMessage.ROLE_KILLED;
-            case ELECT -> TargetRoleMessage.ROLE_ELECT;
-            case ELECT_FORCED -> TargetRoleMessage.ROLE_ELECT_FORCED;
-            case TAKE_OVER -> TargetRoleMessage.ROLE_TAKE_OVER;
+    private static GoalMessage.Builder withTarget(GoalMessage.Builder message, RoleGoal target) {
+        return switch (target.role()) {
+            case OBSERVE ->
+                message.setObserve(
+                        GoalMessage.ObserveMessage.newBuilder().setReleased(((RoleGoal.Observe) target).released()));
+            case PRIMARY -> message.setPrimary(encode((RoleGoal.Primary) target));
+            case REPLICA -> message.setReplica(encode((RoleGoal.Replica) target));
+            case SEALED ->
+                message.setSealed(GoalMessage.SealedMessage.newBuilder().setPosition(target.position()));
+            case FENCED -> message.setFenced(encode((RoleGoal.Fenced) target));
+            case DRAINED -> message.setDrained(true);
+            case REBUILT -> message.setRebuild(encode((RoleGoal.Rebuild) target));
+            case KILLED -> message.setKill(true);
+            case ELECT, ELECT_FORCED, TAKE_OVER -> message.setElect(encode((RoleGoal.Elect) target));
         };
+    }
+
+    private static GoalMessage.PrimaryMessage.Builder encode(RoleGoal.Primary primary) {
+        return GoalMessage.PrimaryMessage.newBuilder()
+                .setPosition(primary.position())
+                .setLeaseMillis(primary.leaseMillis())
+                .setRequiredAcks(primary.requiredAcks())
+                .setPeers(encode(primary.peers()));
+    }
+
+    private static GoalMessage.ReplicaMessage.Builder encode(RoleGoal.Replica replica) {
+        GoalMessage.ReplicaMessage.Builder message = GoalMessage.ReplicaMessage.newBuilder()
+                .setSource(encode(replica.source()))
+                .setSendsAcks(replica.sendsAcks())
+                .setPosition(replica.position())
+                .setPeers(encode(replica.peers()));
+        return replica.primaryPosition() == null ? message : message.setPrimaryPosition(replica.primaryPosition());
+    }
+
+    private static GoalMessage.FencedMessage.Builder encode(RoleGoal.Fenced fenced) {
+        GoalMessage.FencedMessage.Builder message =
+                GoalMessage.FencedMessage.newBuilder().setKeepsLog(fenced.keepsLog());
+        return fenced.truncateTo() == null ? message : message.setTruncateTo(fenced.truncateTo());
+    }
+
+    private static GoalMessage.RebuildMessage.Builder encode(RoleGoal.Rebuild rebuild) {
+        return GoalMessage.RebuildMessage.newBuilder()
+                .setSource(encode(rebuild.source()))
+                .setPosition(rebuild.position())
+                .setPrimaryPosition(rebuild.primaryPosition())
+                .setAutomatic(rebuild.automatic())
+                .setMaxMibPerSecond(rebuild.maxMibPerSecond());
+    }
+
+    private static GoalMessage.ElectMessage.Builder encode(RoleGoal.Elect elect) {
+        return GoalMessage.ElectMessage.newBuilder()
+                .setRole(elect.role().name())
+                .setSource(encode(elect.source()))
+                .setLeaseMillis(elect.leaseMillis());
     }
 
     private static WatchdogKindMessage encode(WatchdogStatus.Kind kind) {

@@ -238,10 +238,10 @@ class MessageCodecTest {
                 .isInstanceOf(WireException.class)
                 .hasMessage("response.goal: missing (must be present)");
         assertThatThrownBy(() -> MessageDecoder.response(HeartbeatResponseMessage.newBuilder()
-                        .setGoal(GoalMessage.newBuilder().setRoleValue(9))
+                        .setGoal(GoalMessage.newBuilder())
                         .build()))
                 .isInstanceOf(WireException.class)
-                .hasMessage("goal.role: 9 (must be 0 to 7, or 65 to 67)");
+                .hasMessage("goal.target: missing (must be a known role)");
     }
 
     private static MemberReportMessage.Builder asCluster(MemberReportMessage.Builder report) {

@@ -29,6 +29,7 @@ import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ReplicationStatus;
 import org.haarbiter.common.model.ResourceUsage;
+import org.haarbiter.common.model.RoleGoal;
 import org.haarbiter.common.model.ServerChange;
 import org.haarbiter.common.model.ServerChange.Method;
 import org.haarbiter.common.model.ServerChange.Purpose;
@@ -160,25 +161,34 @@ public final class RandomMessages {
     }
 
     private Goal goal() {
-        PositionKind kind = pick(PositionKind.values());
         return new Goal(
                 count(),
                 count(),
-                pick(TargetRole.values()),
-                orNull(hostPort()),
-                position(kind),
-                count(),
-                random.nextInt(65),
-                random.nextBoolean(),
-                orNull(position(kind)),
-                new PeerList(names().stream().map(n -> new Peer(n, hostPort())).toList(), random.nextBoolean()),
+                target(pick(PositionKind.values())),
                 text(WireLimits.MAX_TEXT),
                 addresses(),
                 stamp(),
-                random.nextBoolean() ? null : task(),
-                random.nextBoolean(),
-                random.nextInt(1_000),
-                random.nextBoolean());
+                random.nextBoolean() ? null : task());
+    }
+
+    private RoleGoal target(PositionKind kind) {
+        TargetRole role = pick(TargetRole.values());
+        PeerList peers =
+                new PeerList(names().stream().map(n -> new Peer(n, hostPort())).toList(), random.nextBoolean());
+        return switch (role) {
+            case OBSERVE -> new RoleGoal.Observe(random.nextBoolean());
+            case PRIMARY -> new RoleGoal.Primary(position(kind), count(), random.nextInt(65), peers);
+            case REPLICA ->
+                new RoleGoal.Replica(hostPort(), random.nextBoolean(), position(kind), orNull(position(kind)), peers);
+            case SEALED -> new RoleGoal.Sealed(position(kind));
+            case FENCED -> new RoleGoal.Fenced(orNull(position(kind)), random.nextBoolean());
+            case DRAINED -> new RoleGoal.Drained();
+            case REBUILT ->
+                new RoleGoal.Rebuild(
+                        hostPort(), position(kind), position(kind), random.nextBoolean(), random.nextInt(1_000));
+            case KILLED -> new RoleGoal.Kill();
+            case ELECT, ELECT_FORCED, TAKE_OVER -> new RoleGoal.Elect(role, hostPort(), count());
+        };
     }
 
     private EpochStamp stamp() {

@@ -17,9 +17,9 @@ import org.haarbiter.common.model.PeerLeaseResponse;
 import org.haarbiter.common.model.PeerLeaseStatus;
 import org.haarbiter.common.model.PeerList;
 import org.haarbiter.common.model.ReplicationStatus;
+import org.haarbiter.common.model.RoleGoal;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ServerStatus;
-import org.haarbiter.common.model.TargetRole;
 import org.haarbiter.common.model.WatchdogStatus;
 import org.haarbiter.common.model.position.PositionKind;
 import org.haarbiter.common.polling.Eventually;
@@ -116,7 +116,7 @@ public final class RecordingLinkListener implements LinkServerListener, LinkClie
 
     public static HeartbeatResponse response(long sequence, String reason) {
         return new HeartbeatResponse(
-                1, sequence, new Goal(1, 1, TargetRole.PRIMARY, null, "", 1000, 0, false, null, PeerList.NONE, reason));
+                1, sequence, new Goal(1, 1, new RoleGoal.Primary("", 1000, 0, PeerList.NONE), reason));
     }
 
     public static void await(String description, BooleanSupplier condition) {

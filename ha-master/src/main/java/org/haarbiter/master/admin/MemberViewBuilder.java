@@ -97,7 +97,7 @@ final class MemberViewBuilder {
                                         goal.source() == null
                                                 ? ""
                                                 : goal.source().toString(),
-                                        goal.targetPosition(),
+                                        goal.target().position(),
                                         goal.reason())),
                 new MemberView.VirtualIps(
                         report.virtualIps().addresses(),

@@ -74,7 +74,7 @@ public final class HeartbeatResponder<P> {
                     || goal.epoch() != currentGoal.epoch()
                     || goal.role() != currentGoal.role()
                     || !Objects.equals(goal.source(), currentGoal.source())
-                    || !goal.targetPosition().equals(currentGoal.targetPosition());
+                    || !goal.target().position().equals(currentGoal.target().position());
         }
     }
 

@@ -31,6 +31,7 @@ import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.PreparationTask;
 import org.haarbiter.common.model.PreparationTask.Action;
 import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.RoleGoal;
 import org.haarbiter.common.model.TargetRole;
 import org.haarbiter.common.scenario.ScenarioFile;
 import org.haarbiter.common.scenario.ScenarioLine;
@@ -553,8 +554,14 @@ final class MasterScenario {
         return goal == null
                 ? "none"
                 : goal.role().name().toLowerCase(Locale.ROOT) + ", primary position "
-                        + Objects.requireNonNullElse(goal.primaryPosition(), "unknown")
-                        + (goal.keepsLog() ? ", keeps its log" : "");
+                        + Objects.requireNonNullElse(
+                                goal.target() instanceof RoleGoal.Fenced fenced
+                                        ? fenced.truncateTo()
+                                        : goal.target() instanceof RoleGoal.Rebuild rebuild
+                                                ? rebuild.primaryPosition()
+                                                : goal.primaryPosition(),
+                                "unknown")
+                        + (goal.target() instanceof RoleGoal.Fenced kept && kept.keepsLog() ? ", keeps its log" : "");
     }
 
     private void applyGoal(String name) {
@@ -1109,9 +1116,13 @@ final class MasterScenario {
         PreparationTask task = goal.task();
         return goal.role().name().toLowerCase(Locale.ROOT) + " at epoch " + goal.epoch() + " of term " + goal.term()
                 + (goal.source() == null ? "" : ", source " + goal.source().host())
-                + (goal.sendsAcks() ? ", sends acks" : "")
-                + (goal.rebuildMibPerSecond() == 0 ? "" : ", " + goal.rebuildMibPerSecond() + " MiB/s")
-                + (goal.targetPosition().isEmpty() ? "" : ", up to " + goal.targetPosition())
+                + (goal.target() instanceof RoleGoal.Replica replica && replica.sendsAcks() ? ", sends acks" : "")
+                + (goal.target() instanceof RoleGoal.Rebuild rebuild && rebuild.automatic()
+                        ? ", " + rebuild.maxMibPerSecond() + " MiB/s"
+                        : "")
+                + (goal.target().position().isEmpty()
+                        ? ""
+                        : ", up to " + goal.target().position())
                 + (goal.leaseMillis() == 0
                         ? ""
                         : ", lease " + goal.leaseMillis() + " ms, required acks " + goal.requiredAcks())

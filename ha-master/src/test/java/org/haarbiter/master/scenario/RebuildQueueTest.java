@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.List;
 import java.util.Objects;
 import java.util.TreeMap;
+import org.haarbiter.common.model.RoleGoal;
 import org.haarbiter.common.scenario.ScenarioLine;
 import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.observed.PeerLivenessReport.MemberName;
@@ -44,7 +45,9 @@ class RebuildQueueTest extends TenGroupFixture {
         reachable = name -> !name.equals(new MemberName("g9", "b"));
         advance(5_000);
         assertThat(rebuilding()).containsExactly("g0", "g1", "g2", "g9");
-        assertThat(Objects.requireNonNull(arbiter.goal("g9", "c")).rebuildMibPerSecond())
+        assertThat(((RoleGoal.Rebuild)
+                                Objects.requireNonNull(arbiter.goal("g9", "c")).target())
+                        .maxMibPerSecond())
                 .isEqualTo(50);
 
         agent(new MemberName("g1", "c")).set(LINE, "received", "a:1-100");

@@ -12,6 +12,7 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.Peer;
 import org.haarbiter.common.model.PeerList;
+import org.haarbiter.common.model.RoleGoal;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ServerVersion;
 import org.haarbiter.common.model.TargetRole;
@@ -173,24 +174,18 @@ public final class GoalPlanner {
         Member donor = activeDonor(group, member, reports);
         if (donor != null && primary != null) {
             AutoRebuild automatic = member.autoRebuild();
-            return new Goal(
-                            term,
-                            group.epoch(),
-                            TargetRole.REBUILT,
-                            donor.address(),
-                            requiredAfterRebuild(group, lastReport, primary),
-                            0,
-                            0,
-                            false,
-                            rebuildPosition(group, lastReport, primary),
-                            PeerList.NONE,
-                            "it is being rebuilt from " + donor.name())
-                    .withRebuildLimit(
-                            automatic == null
-                                    ? 0
-                                    : automatic.maxMibPerSecond() == 0
-                                            ? Goal.UNLIMITED_MIB_PER_SECOND
-                                            : automatic.maxMibPerSecond());
+            int maxMibPerSecond = automatic == null
+                    ? 0
+                    : automatic.maxMibPerSecond() == 0
+                            ? RoleGoal.Rebuild.UNLIMITED_MIB_PER_SECOND
+                            : automatic.maxMibPerSecond();
+            RoleGoal rebuild = new RoleGoal.Rebuild(
+                    donor.address(),
+                    requiredAfterRebuild(group, lastReport, primary),
+                    rebuildPosition(group, lastReport, primary),
+                    automatic != null,
+                    maxMibPerSecond);
+            return new Goal(term, group.epoch(), rebuild, "it is being rebuilt from " + donor.name());
         }
         OperatorOverrides.Fenced fenceOverride =
                 group.maintenance().overrides().fenced().get(member.name());
@@ -205,57 +200,45 @@ public final class GoalPlanner {
         Member catchUpSource =
                 catchUp == null ? null : FailoverCatchUp.source(group, catchUp, lastReport, reports, timeouts);
         if (catchUp != null && catchUpSource != null) {
-            return new Goal(
-                    term,
-                    group.epoch(),
-                    TargetRole.REPLICA,
+            RoleGoal replica = new RoleGoal.Replica(
                     catchUpSource.address(),
-                    catchUp.position(),
-                    0,
-                    0,
                     mayRefetchOwnWrites(group, lastReport),
+                    catchUp.position(),
                     null,
-                    PeerList.NONE,
-                    "it is catching up from " + catchUp.donor());
+                    PeerList.NONE);
+            return new Goal(term, group.epoch(), replica, "it is catching up from " + catchUp.donor());
         }
         if (group.phase() instanceof Phase.Steady && lastReport.lostOwnWrites(group) != null) {
             return fencedGoal(term, group, "it is missing transactions that it wrote itself, and needs a rebuild");
         }
-        return group.phase() instanceof Phase.Sealing || waitsForPromotion(group, lastReport, primary)
-                ? new Goal(
-                        term,
-                        group.epoch(),
-                        TargetRole.SEALED,
-                        null,
-                        catchUp != null && catchUp.donor().equals(member.name()) ? catchUp.position() : "",
-                        0,
-                        0,
-                        false,
-                        null,
-                        PeerList.NONE,
-                        "a switch is in progress")
-                : new Goal(
-                        term,
-                        group.epoch(),
-                        TargetRole.REPLICA,
-                        source(group, member).address(),
-                        // The switchover waits for the candidate's next report.
-                        group.phase() instanceof Phase.Draining draining
-                                        && draining.candidate().equals(member.name())
-                                        && primary != null
-                                ? primary.report().received()
-                                : "",
-                        0,
-                        0,
-                        // Send acks as long as the log requires them.
-                        group.durability() == Durability.LOSSLESS
-                                || group.requiredAcks() > 0
-                                || mayRefetchOwnWrites(group, lastReport),
-                        primary != null && primary.report().writableEpoch() == group.epoch()
-                                ? knownPosition(group, primary)
-                                : null,
-                        primaryToProbe(group, primary),
-                        "replica of " + source(group, member).name());
+        if (group.phase() instanceof Phase.Sealing || waitsForPromotion(group, lastReport, primary)) {
+            String served = catchUp != null && catchUp.donor().equals(member.name()) ? catchUp.position() : "";
+            return new Goal(term, group.epoch(), new RoleGoal.Sealed(served), "a switch is in progress");
+        }
+        return new Goal(
+                term,
+                group.epoch(),
+                replica(group, member, lastReport, primary),
+                "replica of " + source(group, member).name());
+    }
+
+    private static RoleGoal replica(
+            Group group, Member member, ReceivedReport lastReport, @Nullable ReceivedReport primary) {
+        // Send acks as long as the log requires them.
+        boolean sendsAcks = group.durability() == Durability.LOSSLESS
+                || group.requiredAcks() > 0
+                || mayRefetchOwnWrites(group, lastReport);
+        // The switchover waits for the candidate's next report.
+        String awaited = group.phase() instanceof Phase.Draining draining
+                        && draining.candidate().equals(member.name())
+                        && primary != null
+                ? primary.report().received()
+                : "";
+        String primaryPosition = primary != null && primary.report().writableEpoch() == group.epoch()
+                ? knownPosition(group, primary)
+                : null;
+        return new RoleGoal.Replica(
+                source(group, member).address(), sendsAcks, awaited, primaryPosition, primaryToProbe(group, primary));
     }
 
     /** True if the member must send acks in any group, because a restart may have lost writes that it could not fetch otherwise. */
@@ -321,18 +304,7 @@ public final class GoalPlanner {
             return fencedGoal(term, group, "it is being replaced");
         }
         if (group.phase() instanceof Phase.Draining) {
-            return new Goal(
-                    term,
-                    group.epoch(),
-                    TargetRole.DRAINED,
-                    null,
-                    "",
-                    0,
-                    0,
-                    false,
-                    null,
-                    PeerList.NONE,
-                    "a switchover is in progress");
+            return new Goal(term, group.epoch(), new RoleGoal.Drained(), "a switchover is in progress");
         }
         // A member that reported its process as exited may be assumed to hold no lease, so never grant it one again.
         boolean exited = lastReport.report().state() == ServerState.DEAD;
@@ -343,34 +315,20 @@ public final class GoalPlanner {
                     exited ? "its server has exited" : "its server was restarted since it was made primary");
         }
         if (group.phase() instanceof Phase.Drilling) {
-            return new Goal(
-                    term,
-                    group.epoch(),
-                    TargetRole.KILLED,
-                    null,
-                    "",
-                    0,
-                    0,
-                    false,
-                    null,
-                    PeerList.NONE,
-                    "a drill is in progress");
+            return new Goal(term, group.epoch(), new RoleGoal.Kill(), "a drill is in progress");
         }
         String targetPosition = group.phase() instanceof Phase.Promoting promoting ? promoting.targetPosition() : "";
         int requiredAcks = requiredAcks(group, lastReport, reports, history, timeouts);
         return new Goal(
                 term,
                 group.epoch(),
-                TargetRole.PRIMARY,
-                null,
-                targetPosition,
-                group.phase() instanceof Phase.Steady
-                        ? steadyLeaseMillis(group, lastReport.report(), timeouts)
-                        : timeouts.leaseMillis(),
-                requiredAcks,
-                false,
-                null,
-                peers(group, reports, timeouts),
+                new RoleGoal.Primary(
+                        targetPosition,
+                        group.phase() instanceof Phase.Steady
+                                ? steadyLeaseMillis(group, lastReport.report(), timeouts)
+                                : timeouts.leaseMillis(),
+                        requiredAcks,
+                        peers(group, reports, timeouts)),
                 "primary of epoch " + group.epoch());
     }
 
@@ -582,7 +540,7 @@ public final class GoalPlanner {
                 || group.isOutOfService(memberName)
                 || state.pauseOf(group) != null
                 || state.site(group.member(memberName).site()).pause() != null) {
-            return goal.keepingLog();
+            return goal.withTarget(new RoleGoal.Fenced(null, true));
         }
         // Until the candidate is writable, it may still receive transactions, and the old primary may be selected
         // again.
@@ -591,15 +549,15 @@ public final class GoalPlanner {
                         && primary.report().writableEpoch() == group.epoch()
                         && primary.data().isValid()
                         && !primary.data().lostAppliedTransactions()
-                ? goal.withPrimaryPosition(knownPosition(group, primary))
+                ? goal.withTarget(new RoleGoal.Fenced(knownPosition(group, primary), false))
                 : goal;
     }
 
     private static Goal observeGoal(long term, long epoch, String reason) {
-        return new Goal(term, epoch, TargetRole.OBSERVE, null, "", 0, 0, false, null, PeerList.NONE, reason);
+        return new Goal(term, epoch, new RoleGoal.Observe(false), reason);
     }
 
     static Goal fencedGoal(long term, Group group, String reason) {
-        return new Goal(term, group.epoch(), TargetRole.FENCED, null, "", 0, 0, false, null, PeerList.NONE, reason);
+        return new Goal(term, group.epoch(), RoleGoal.Fenced.UNDECIDED, reason);
     }
 }

@@ -4,6 +4,7 @@ import java.util.Map;
 import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.PeerList;
+import org.haarbiter.common.model.RoleGoal;
 import org.haarbiter.common.model.TargetRole;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.observed.Timeouts;
@@ -19,20 +20,20 @@ final class ShardGoalPlanner {
             Group group, ReceivedReport lastReport, Map<String, ReceivedReport> reports, long term, Timeouts timeouts) {
         String name = lastReport.report().member();
         if (!group.members().containsKey(name)) {
-            return goal(group, term, TargetRole.OBSERVE, 0, "the member is not part of the group yet");
+            return goal(group, term, new RoleGoal.Observe(false), "the member is not part of the group yet");
         }
         if (name.equals(group.primary())) {
             return group.phase() instanceof Phase.Drilling
                             && lastReport.report().instance().equals(group.primaryInstance())
-                    ? goal(group, term, TargetRole.KILLED, 0, "a drill is in progress")
+                    ? goal(group, term, new RoleGoal.Kill(), "a drill is in progress")
                     : goal(
                             group,
                             term,
-                            TargetRole.PRIMARY,
-                            timeouts.leaseMillis(),
+                            new RoleGoal.Primary("", timeouts.leaseMillis(), 0, PeerList.NONE),
                             "primary of epoch " + group.epoch());
         }
 
+        HostPort source = group.primaryMember().address();
         if (group.phase() instanceof Phase.Electing electing
                 && electing.candidate().equals(name)) {
             ReceivedReport primary = reports.get(group.primary());
@@ -43,18 +44,23 @@ final class ShardGoalPlanner {
             if (electing.role() != TargetRole.ELECT_FORCED
                     || stillDown
                     || group.positionKind().usesLeases()) {
-                return goal(group, term, electing.role(), timeouts.leaseMillis(), "it replaces " + group.primary());
+                return goal(
+                        group,
+                        term,
+                        new RoleGoal.Elect(electing.role(), source, timeouts.leaseMillis()),
+                        "it replaces " + group.primary());
             }
         }
         return group.phase() instanceof Phase.Sealing
-                ? goal(group, term, TargetRole.SEALED, 0, "a switch is in progress")
-                : goal(group, term, TargetRole.REPLICA, 0, "replica of " + group.primary());
+                ? goal(group, term, new RoleGoal.Sealed(""), "a switch is in progress")
+                : goal(
+                        group,
+                        term,
+                        new RoleGoal.Replica(source, false, "", null, PeerList.NONE),
+                        "replica of " + group.primary());
     }
 
-    private static Goal goal(Group group, long term, TargetRole role, long leaseMillis, String reason) {
-        HostPort source = role == TargetRole.REPLICA || role.isElection()
-                ? group.primaryMember().address()
-                : null;
-        return new Goal(term, group.epoch(), role, source, "", leaseMillis, 0, false, null, PeerList.NONE, reason);
+    private static Goal goal(Group group, long term, RoleGoal target, String reason) {
+        return new Goal(term, group.epoch(), target, reason);
     }
 }

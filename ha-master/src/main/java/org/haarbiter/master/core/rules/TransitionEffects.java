@@ -5,6 +5,7 @@ import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.PreparationStatus;
 import org.haarbiter.common.model.PreparationTask;
+import org.haarbiter.common.model.RoleGoal;
 import org.haarbiter.common.model.ServerChange.Method;
 import org.haarbiter.common.model.ServerChange.Purpose;
 import org.haarbiter.common.model.TargetRole;
@@ -108,10 +109,11 @@ public final class TransitionEffects {
         ReceivedReport primary = reports.get(group.primary());
         if (transition.isRunning(Purpose.RELEASE)
                 && group.phase() instanceof Phase.Draining
-                && goal.role() == TargetRole.REPLICA
+                && goal.target() instanceof RoleGoal.Replica replica
                 && primary != null) {
             // The switchover may wait for this replica too, so its agent must report each new position at once.
-            return goal.withTargetPosition(primary.report().received()).withTask(task);
+            return goal.withTarget(replica.withPosition(primary.report().received()))
+                    .withTask(task);
         }
         return task == null ? goal : goal.withTask(task);
     }
