@@ -100,7 +100,7 @@ public final class AgentCore {
                 identity.member(),
                 identity.site(),
                 capabilities.name(),
-                capabilities.positionKind(),
+                capabilities.protocol(),
                 identity.address());
         this.capabilities = capabilities;
         this.clock = new ClockSample(timeouts);
@@ -114,7 +114,7 @@ public final class AgentCore {
         this.completeness = new DataCompleteness(capabilities, knownEpoch, completeInstance);
         // The agent of an Elasticsearch cluster cannot close the HTTP connections to its nodes.
         ClientEviction eviction = new ClientEviction(
-                capabilities.positionKind().streamed() ? 0 : timeouts.clientEvictionMillis(), knownEpoch > 0);
+                capabilities.protocol().streamed() ? 0 : timeouts.clientEvictionMillis(), knownEpoch > 0);
         this.reconciler = new Reconciler(
                 capabilities,
                 timeouts,
@@ -124,7 +124,7 @@ public final class AgentCore {
                 completeness,
                 eviction,
                 leaseEndNanos != Long.MIN_VALUE);
-        boolean commitsMayWait = capabilities.positionKind().maxRequiredAcks() > 0;
+        boolean commitsMayWait = capabilities.protocol().maxRequiredAcks() > 0;
         long maxLeaseMillis =
                 timeouts.leaseMillis() + (commitsMayWait ? Leases.fencingMillis(timeouts.leaseMillis()) : 0);
         this.grantor = new PeerLeaseGrantor(identity, timeouts, maxLeaseMillis, knownEpoch, nowNanos);
@@ -250,8 +250,8 @@ public final class AgentCore {
         Goal currentGoal = goal;
         return currentGoal != null
                         && currentGoal.role() == TargetRole.PRIMARY
-                        && !capabilities.positionKind().streamed()
-                        && capabilities.positionKind().usesLeases()
+                        && !capabilities.protocol().streamed()
+                        && capabilities.protocol().usesLeases()
                         && reconciler.state().writableEpoch() == currentGoal.epoch()
                         && reconciler.isIdle()
                 ? timeouts.suspicionIntervalNanos()
@@ -333,7 +333,7 @@ public final class AgentCore {
                 && ((currentGoal.target() instanceof RoleGoal.Replica replica
                                 && !replica.position().isEmpty())
                         || (currentGoal.role() == TargetRole.SEALED
-                                && capabilities.positionKind().streamed()));
+                                && capabilities.protocol().streamed()));
     }
 
     /**

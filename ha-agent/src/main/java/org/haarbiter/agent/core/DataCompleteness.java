@@ -83,7 +83,7 @@ final class DataCompleteness {
      * the stream replays what a restore removes.
      */
     boolean startConfirmed() {
-        return startConfirmed || capabilities.positionKind().streamed();
+        return startConfirmed || capabilities.protocol().streamed();
     }
 
     boolean caughtUp() {
@@ -101,7 +101,7 @@ final class DataCompleteness {
      * Detects lost data. An operator or a command may stop replication in a way that discards unapplied transactions.
      */
     void detectLoss(Observation before, Observation current) {
-        if (!capabilities.positionKind().gtidBased()
+        if (!capabilities.protocol().gtidBased()
                 || !before.instance().equals(current.instance())
                 || before.writable()
                 || current.writable()
@@ -218,7 +218,7 @@ final class DataCompleteness {
      * Detects whether a restarted replica has recovered all data it had received, and thus all it ever acknowledged.
      */
     private void updateRelayLogIntact(Observation current, Goal goal) {
-        if (capabilities.historySurvivesRestart() || capabilities.positionKind().resyncsAutomatically()) {
+        if (capabilities.historySurvivesRestart() || capabilities.protocol().resyncsAutomatically()) {
             return;
         }
         mayHaveWritten |= goal.role() != TargetRole.REPLICA && goal.role() != TargetRole.SEALED;
@@ -231,8 +231,8 @@ final class DataCompleteness {
 
     private boolean covers(String position, String other) {
         return capabilities
-                .positionKind()
+                .protocol()
                 .parse(position)
-                .covers(capabilities.positionKind().parse(other));
+                .covers(capabilities.protocol().parse(other));
     }
 }

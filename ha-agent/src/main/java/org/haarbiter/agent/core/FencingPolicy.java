@@ -157,11 +157,11 @@ final class FencingPolicy {
     }
 
     private boolean requiresAcks(Goal goal) {
-        return goal.requiredAcks() > 0 && capabilities.positionKind().maxRequiredAcks() > 0;
+        return goal.requiredAcks() > 0 && capabilities.protocol().maxRequiredAcks() > 0;
     }
 
     private boolean requiresAcks(Observation server) {
-        return server.requiredAcks() > 0 && capabilities.positionKind().maxRequiredAcks() > 0;
+        return server.requiredAcks() > 0 && capabilities.protocol().maxRequiredAcks() > 0;
     }
 
     private Step.@Nullable Fence fenceForGoal(
@@ -176,7 +176,7 @@ final class FencingPolicy {
         boolean unfenced =
                 !starting && (state.fencedEpoch() != goal.epoch() || (acceptsCommands(server) && server.writable()));
         // A Redis Cluster replica is not read-only once it is elected, so it is fenced in advance.
-        boolean fenceInAdvance = unfenced && capabilities.positionKind().electsPrimary();
+        boolean fenceInAdvance = unfenced && capabilities.protocol().electsPrimary();
         return switch (goal.role()) {
             case PRIMARY ->
                 writable && !lease.allows(goal.epoch(), nowNanos)
@@ -201,7 +201,7 @@ final class FencingPolicy {
             case DRAINED -> {
                 if (writable
                         && !server.hasValidData()
-                        && capabilities.positionKind().gtidBased()) {
+                        && capabilities.protocol().gtidBased()) {
                     yield new Step.Fence(0, LOG_BROKEN);
                 }
                 yield writable && expired ? new Step.Fence(0, "the lease expired during the drain") : null;
@@ -224,7 +224,7 @@ final class FencingPolicy {
             @Nullable Step runningStep,
             long promotedNanos,
             long nowNanos) {
-        if (!capabilities.positionKind().usesLeases()) {
+        if (!capabilities.protocol().usesLeases()) {
             return null;
         }
 

@@ -61,7 +61,7 @@ final class LastReport {
 
     /** True if a server that consumes a message stream has caught up with it again since the last report. */
     private boolean hasStreamAdvanced(MemberReport before, MemberReport current, long probeStartNanos) {
-        return current.positionKind().streamed()
+        return current.protocol().streamed()
                 && current.sourceLastSeenMillis() >= 0
                 && probeStartNanos - AgentTimeouts.nanos(current.sourceLastSeenMillis())
                         > lastProbeNanos

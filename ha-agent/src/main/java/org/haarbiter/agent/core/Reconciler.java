@@ -211,7 +211,7 @@ final class Reconciler {
         if (goal != null
                 && before != null
                 && isIdle()
-                && !capabilities.positionKind().electsPrimary()
+                && !capabilities.protocol().electsPrimary()
                 && before.instance().equals(current.instance())) {
             if (current.fullResponse() && state.writableEpoch() > 0 && state.writableEpoch() == goal.epoch()) {
                 acks.detectDrift(current, goal, requestedNanos, drifts);
@@ -279,12 +279,12 @@ final class Reconciler {
     /** See {@link AgentCore#nextStep}. */
     @Nullable
     Step nextStep(Observation server, long fullResponseNanos, @Nullable Goal goal, long nowNanos) {
-        if (!capabilities.positionKind().usesLeases()) {
+        if (!capabilities.protocol().usesLeases()) {
             // A fence would stop a primary that was elected while the masters were unreachable.
             return nextShardStep(server, goal, nowNanos);
         }
 
-        if (goal != null && !capabilities.positionKind().electsPrimary()) {
+        if (goal != null && !capabilities.protocol().electsPrimary()) {
             eviction.update(server, goal, nowNanos);
         }
         Step fence = fencingPolicy.dueFence(server, goal, state, runningStep, nowNanos);
@@ -298,7 +298,7 @@ final class Reconciler {
             fencing = true;
             return fence;
         }
-        if (capabilities.positionKind().electsPrimary()) {
+        if (capabilities.protocol().electsPrimary()) {
             return nextShardStep(server, goal, nowNanos);
         }
         if (goal == null
@@ -343,7 +343,7 @@ final class Reconciler {
                         ? new Step.Elect(goal.epoch(), goal.role(), Objects.requireNonNull(goal.source()))
                         : null;
             case PRIMARY ->
-                capabilities.positionKind().usesLeases()
+                capabilities.protocol().usesLeases()
                                 && server.source() == null
                                 && state.writableEpoch() != goal.epoch()
                                 && lease.allows(goal.epoch(), nowNanos)
@@ -405,7 +405,7 @@ final class Reconciler {
      */
     private boolean isRebuilt(Goal goal) {
         return (rebuilt && rebuiltEpoch == goal.epoch())
-                || capabilities.positionKind().streamed();
+                || capabilities.protocol().streamed();
     }
 
     private @Nullable Step donorStep(Goal goal) {
@@ -439,12 +439,12 @@ final class Reconciler {
         if (server.hasValidData() && state.sealedEpoch() != goal.epoch()) {
             return new Step.Seal(goal.epoch());
         }
-        Position received = capabilities.positionKind().parse(server.received());
+        Position received = capabilities.protocol().parse(server.received());
         boolean complete = isRebuilt(goal)
                 && server.hasValidData()
-                && capabilities.positionKind().parse(rebuild.primaryPosition()).covers(received)
-                && capabilities.positionKind().parse(server.applied()).covers(received)
-                && received.canResumeFrom(capabilities.positionKind().parse(rebuild.position()));
+                && capabilities.protocol().parse(rebuild.primaryPosition()).covers(received)
+                && capabilities.protocol().parse(server.applied()).covers(received)
+                && received.canResumeFrom(capabilities.protocol().parse(rebuild.position()));
         // A freshly rebuilt server may be ahead of the last primary position that the leader has received.
         boolean mustWait = goal.isAutomaticRebuild()
                 ? rebuildAttempted

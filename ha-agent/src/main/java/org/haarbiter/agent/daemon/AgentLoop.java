@@ -685,7 +685,7 @@ public final class AgentLoop implements AutoCloseable {
                         engine.exportErrantTransactions(step.primaryPosition(), exportDirectory, EXPORT_TIMEOUT);
                 if (exported != null) {
                     String message = exported.transactions() + " "
-                            + engine.capabilities().positionKind().unit() + " missing on the primary ("
+                            + engine.capabilities().protocol().unit() + " missing on the primary ("
                             + exported.positions()
                             + ") are saved in " + exported.file();
                     LOG.warn("{}", message);

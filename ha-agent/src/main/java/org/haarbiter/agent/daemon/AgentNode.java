@@ -38,7 +38,7 @@ import org.haarbiter.common.model.Roster;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.TargetRole;
 import org.haarbiter.common.model.WatchdogStatus;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.ratelimit.ConnectionLimits;
 import org.haarbiter.common.settings.Timing;
@@ -181,7 +181,7 @@ public final class AgentNode implements AutoCloseable {
         this.heartbeatIntervalMillis = timing.heartbeatIntervalMillis();
         this.epochFile = new EpochFile(stateDirectory);
         this.storedStamp = epochFile.read();
-        PositionKind kind = engine.capabilities().positionKind();
+        ReplicationProtocol kind = engine.capabilities().protocol();
         if (kind.electsPrimary()) {
             epochFile.pinLeases(kind.usesLeases());
         }
@@ -486,7 +486,7 @@ public final class AgentNode implements AutoCloseable {
     }
 
     private MemberReport enrichReport(MemberReport report) {
-        if (report.positionKind().gtidBased()) {
+        if (report.protocol().gtidBased()) {
             connectivityChecker.onReplicationStatus(report.replication());
         }
         WatchdogStatus protection = watchdog.status();

@@ -31,7 +31,7 @@ import org.haarbiter.common.model.RoleGoal;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ServerStatus;
 import org.haarbiter.common.model.TargetRole;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.os.Niceness;
 import org.haarbiter.common.protocol.WireException;
@@ -64,7 +64,7 @@ final class AgentWarmup {
     private final InMemoryLink link = InMemoryLink.ofAgent();
     private final AgentCore core = new AgentCore(
             new MemberIdentity(NAME, NAME, NAME, SELF, SELF, true),
-            new EngineCapabilities(NAME, PositionKind.MYSQL_GTID, true),
+            new EngineCapabilities(NAME, ReplicationProtocol.MYSQL, true),
             new AgentTimeouts(500, 100, 250, 30_000, 1_000, 1_500, LEASE_MILLIS, 10, 0, LEASE_MILLIS, 250),
             1,
             EpochStamp.NONE,

@@ -138,7 +138,7 @@ final class StopHook {
      * @return true if the server is known not to accept writes, or needs no fence
      */
     static boolean fence(Engine engine, Duration probeTimeout, Duration fenceTimeout, Duration timeout) {
-        if (!engine.capabilities().positionKind().usesLeases()) {
+        if (!engine.capabilities().protocol().usesLeases()) {
             LOG.info("leaving the server unchanged: its own cluster elects the primary");
             return true;
         }
@@ -202,7 +202,7 @@ final class StopHook {
      */
     private static boolean allowsSlowFence(Engine engine, Observation observation) {
         return observation.requiredAcks() > 0
-                && engine.capabilities().positionKind().maxRequiredAcks() > 0;
+                && engine.capabilities().protocol().maxRequiredAcks() > 0;
     }
 
     /**

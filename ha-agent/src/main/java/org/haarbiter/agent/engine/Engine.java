@@ -134,7 +134,7 @@ public interface Engine extends AutoCloseable {
 
     /**
      * Asks the server's own cluster to promote this replica, and waits until it is a primary. Only for engines whose servers
-     * {@linkplain org.haarbiter.common.model.position.PositionKind#electsPrimary elect their primary}.
+     * {@linkplain org.haarbiter.common.model.position.ReplicationProtocol#electsPrimary elect their primary}.
      *
      * @param epoch the group's epoch; a repeated call with the same epoch only waits
      * @param role the kind of {@linkplain TargetRole#isElection election}

@@ -20,7 +20,7 @@ import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ServerStatus;
 import org.haarbiter.common.model.TargetRole;
 import org.haarbiter.common.model.WatchdogStatus;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -81,7 +81,7 @@ class StartHookHandlerTest {
     private void run(ServerState state, Goal goal, boolean connected) {
         MemberReport report = new MemberReport(
                 new MemberReport.Identity(
-                        "g", "db1", "north", "mysql", PositionKind.MYSQL_GTID, new HostPort("db1", 1)),
+                        "g", "db1", "north", "mysql", ReplicationProtocol.MYSQL, new HostPort("db1", 1)),
                 new ServerStatus(state, "", "process", "", "", false),
                 new ReplicationStatus(null, false, false, "", "", -1, -1),
                 new MemberReport.Epochs(3, 3, 3, 3, 3),

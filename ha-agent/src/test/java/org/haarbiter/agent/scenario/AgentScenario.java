@@ -29,7 +29,7 @@ import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.RoleGoal;
 import org.haarbiter.common.model.ServerChange.Purpose;
 import org.haarbiter.common.model.TargetRole;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.scenario.ScenarioFile;
 import org.haarbiter.common.scenario.ScenarioLine;
 import org.jspecify.annotations.Nullable;
@@ -63,7 +63,7 @@ final class AgentScenario {
     private long epoch = 1;
     private @Nullable AgentCore core;
     private String printedLease = "";
-    private PositionKind positionKind = PositionKind.MARIADB_GTID;
+    private ReplicationProtocol protocol = ReplicationProtocol.MARIADB;
 
     /** Returns the scenario with its outputs regenerated. */
     static String run(String file, String text) {
@@ -214,8 +214,9 @@ final class AgentScenario {
                             ? AgentCore.LOST
                             : ScenarioServer.instance(line.number(parts[1], "a process number"));
                 case "shard" ->
-                    positionKind =
-                            line.yesOrNo(parts[1], parts[0]) ? PositionKind.SHARD_OFFSET : PositionKind.MARIADB_GTID;
+                    protocol = line.yesOrNo(parts[1], parts[0])
+                            ? ReplicationProtocol.REDIS_CLUSTER
+                            : ReplicationProtocol.MARIADB;
                 case "history-survives" -> survivesRestart = line.yesOrNo(parts[1], parts[0]);
                 default ->
                     throw line.error("unknown setting '" + parts[0]
@@ -238,7 +239,7 @@ final class AgentScenario {
         printedLease = "";
         AgentCore started = new AgentCore(
                 IDENTITY,
-                new EngineCapabilities("mariadb", positionKind, survivesRestart),
+                new EngineCapabilities("mariadb", protocol, survivesRestart),
                 timeouts,
                 session,
                 new EpochStamp(0, knownEpoch, 0, 0, ""),

@@ -106,7 +106,7 @@ final class GroupMoveCommand extends MutatingCommand {
 
     private int move(String from, AdminClient source, GroupView view, AdminClient target) throws CliException {
         GroupSettings settings = view.settings();
-        if (settings == null || view.guarantees().positionKind().isEmpty()) {
+        if (settings == null || view.guarantees().protocol().isEmpty()) {
             throw new CliException(
                     ExitCode.REJECTED,
                     "rejected: the masters of cluster " + from + " are too old for a move (upgrade them)");
@@ -118,7 +118,7 @@ final class GroupMoveCommand extends MutatingCommand {
         List<String> addresses =
                 view.members().stream().map(member -> member.address()).toList();
         GroupRegistration registration =
-                new GroupRegistration(view.engine(), view.guarantees().positionKind(), addresses);
+                new GroupRegistration(view.engine(), view.guarantees().protocol(), addresses);
         sendToTarget(target, new AdminCommand.RegisterGroup(group, registration, settings.policy(), user(), reason()));
         awaitAdoptable(target);
         List<TrafficClassSpec> classes = settings.trafficClasses() == null ? List.of() : settings.trafficClasses();

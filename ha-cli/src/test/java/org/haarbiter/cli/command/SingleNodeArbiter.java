@@ -50,7 +50,7 @@ import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ServerStatus;
 import org.haarbiter.common.model.TargetRole;
 import org.haarbiter.common.model.WatchdogStatus;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.tls.TlsContext;
 import org.haarbiter.dns.VerificationResult;
 import org.haarbiter.master.admin.AdminBackend;
@@ -74,7 +74,7 @@ import org.haarbiter.master.core.observed.FailoverCooldown;
 import org.haarbiter.master.core.observed.HookTimeouts;
 import org.haarbiter.master.core.observed.MassFailureSettings;
 import org.haarbiter.master.core.observed.QuorumLossPolicy;
-import org.haarbiter.master.core.observed.Timeouts;
+import org.haarbiter.master.core.observed.RuleSettings;
 import org.haarbiter.master.core.rules.CommandOutcome;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Group;
@@ -91,12 +91,12 @@ import org.jspecify.annotations.Nullable;
  * first runs the system until it converges.
  */
 final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
-    private static final Timeouts TIMEOUTS = new Timeouts(
+    private static final RuleSettings SETTINGS = new RuleSettings(
             1_500,
             3_000,
             20,
             50,
-            new Timeouts.Waits(5_000, 0, 10_000),
+            new RuleSettings.Waits(5_000, 0, 10_000),
             DefaultPolicies.of(Policy.LOSSLESS),
             QuorumLossPolicy.PEER_LEASE,
             MassFailureSettings.defaults(1_500),
@@ -171,7 +171,7 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
                     ++sequence,
                     respondedSequence,
                     new MemberReport(
-                            new MemberReport.Identity(group, name, site, "mysql", PositionKind.MYSQL_GTID, address),
+                            new MemberReport.Identity(group, name, site, "mysql", ReplicationProtocol.MYSQL, address),
                             new ServerStatus(state, detail, "boot-1-" + name, "uuid-" + name, "8.4.6", writable),
                             new ReplicationStatus(
                                     source,
@@ -201,7 +201,7 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
         }
     }
 
-    private final Arbiter arbiter = new Arbiter(TIMEOUTS, QuorumTopology.SINGLE, System.nanoTime());
+    private final Arbiter arbiter = new Arbiter(SETTINGS, QuorumTopology.SINGLE, System.nanoTime());
     private final TreeMap<String, Server> servers = new TreeMap<>();
     private final GroupSummaryCache summaries = new GroupSummaryCache();
     private final AdminServer http;
@@ -457,7 +457,7 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
     @Override
     public CompletableFuture<GroupHistoryView> history(String name, boolean local) {
         return respond(local, () -> {
-            ReplicationHistory history = new ReplicationHistory(TIMEOUTS.heartbeatTimeoutMillis());
+            ReplicationHistory history = new ReplicationHistory(SETTINGS.heartbeatTimeoutMillis());
             history.sample(arbiter, name, System.nanoTime());
             return history.view(arbiter, name, System.nanoTime(), System.currentTimeMillis());
         });

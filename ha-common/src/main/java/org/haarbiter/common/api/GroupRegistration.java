@@ -6,10 +6,10 @@ import java.util.List;
  * A group whose agents have not reported yet, as given to {@code register-group}.
  *
  * @param engine the engine that its agents will report: {@code mysql}, {@code mariadb} or {@code redis}
- * @param positionKind the type of its positions: {@code mysql_gtid}, {@code mariadb_gtid} or {@code replication_offset}
+ * @param protocol its replication protocol: {@code mysql}, {@code mariadb} or {@code redis}
  * @param members the addresses of all its servers, {@code HOST:PORT}; 1 to {@value #MAX_MEMBERS}
  */
-public record GroupRegistration(String engine, String positionKind, List<String> members) {
+public record GroupRegistration(String engine, String protocol, List<String> members) {
 
     /** The maximum number of servers in a registration. */
     public static final int MAX_MEMBERS = 64;

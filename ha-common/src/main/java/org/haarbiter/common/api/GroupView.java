@@ -57,7 +57,7 @@ public record GroupView(
      *
      * @param durability {@code lossless}, {@code bounded} with its limits, or {@code available}; empty until the group
      *     is adopted
-     * @param positionKind the type of its positions, as in {@link GroupRegistration}; empty until the group is adopted
+     * @param protocol its replication protocol, as in {@link GroupRegistration}; empty until the group is adopted
      * @param unit the unit of positions: {@code transactions} or {@code bytes}; empty if unknown
      * @param ackDescription describes the acks that writes require from replicas; empty until the group is adopted
      * @param requiredAcks the number of acks that each commit is known to have waited for
@@ -69,7 +69,7 @@ public record GroupView(
      */
     public record Guarantees(
             String durability,
-            String positionKind,
+            String protocol,
             String unit,
             String ackDescription,
             int requiredAcks,

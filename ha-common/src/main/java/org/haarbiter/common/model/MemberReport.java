@@ -4,7 +4,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.stream.Collectors;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -95,11 +95,11 @@ public record MemberReport(
      * @param member the member name, unique in its group
      * @param site the member's site
      * @param engine the engine name, for display only
-     * @param positionKind how {@code received} and {@code applied} are compared
+     * @param protocol how {@code received} and {@code applied} are compared
      * @param address the server's address for clients and replicas
      */
     public record Identity(
-            String group, String member, String site, String engine, PositionKind positionKind, HostPort address) {
+            String group, String member, String site, String engine, ReplicationProtocol protocol, HostPort address) {
 
         /**
          * Returns copies of the problems with this member as their subject, and with the {@code hactl} command for
@@ -168,9 +168,9 @@ public record MemberReport(
         return identity.engine();
     }
 
-    /** See {@link Identity#positionKind}. */
-    public PositionKind positionKind() {
-        return identity.positionKind();
+    /** See {@link Identity#protocol}. */
+    public ReplicationProtocol protocol() {
+        return identity.protocol();
     }
 
     /** See {@link Identity#address}. */

@@ -3,7 +3,7 @@ package org.haarbiter.common.model;
 import java.util.Comparator;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 
 /**
  * A server's major and minor version. Servers of one release series have the same privileges. Replication from a newer
@@ -53,14 +53,14 @@ public record ServerVersion(int major, int minor) implements Comparable<ServerVe
      * True if a server of one version can be rebuilt from a donor of the other, or if either is empty (unknown). A
      * physical copy needs the same release series. Before MySQL 8.0.37 the clone plugin needs the same release.
      */
-    public static boolean canRebuild(PositionKind kind, String version, String donorVersion) {
-        if ((kind != PositionKind.MYSQL_GTID && kind != PositionKind.MARIADB_GTID)
+    public static boolean canRebuild(ReplicationProtocol kind, String version, String donorVersion) {
+        if ((kind != ReplicationProtocol.MYSQL && kind != ReplicationProtocol.MARIADB)
                 || version.isEmpty()
                 || donorVersion.isEmpty()) {
             return true;
         }
         return of(version).equals(of(donorVersion))
-                && (kind == PositionKind.MARIADB_GTID
+                && (kind == ReplicationProtocol.MARIADB
                         || patchOf(version) == patchOf(donorVersion)
                         || (isAtLeast(version, 8, 0, 37) && isAtLeast(donorVersion, 8, 0, 37)));
     }

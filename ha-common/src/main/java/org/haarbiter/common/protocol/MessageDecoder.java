@@ -44,7 +44,7 @@ import org.haarbiter.common.model.ShardStatus;
 import org.haarbiter.common.model.TargetRole;
 import org.haarbiter.common.model.VirtualIpStatus;
 import org.haarbiter.common.model.WatchdogStatus;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.model.text.TextSanitizer;
 import org.jspecify.annotations.Nullable;
 
@@ -59,7 +59,7 @@ public final class MessageDecoder {
     private static final Map<String, ProblemCode> CODES =
             Arrays.stream(ProblemCode.values()).collect(Collectors.toUnmodifiableMap(ProblemCode::name, code -> code));
 
-    private @Nullable PositionKind lastKind;
+    private @Nullable ReplicationProtocol lastKind;
     private String lastText = "";
     private String lastPosition = "";
     private int ranges;
@@ -96,7 +96,7 @@ public final class MessageDecoder {
             return null;
         }
         ranges = 0;
-        PositionKind kind = full.report().positionKind();
+        ReplicationProtocol kind = full.report().protocol();
         String received = position("delta_heartbeat.received", kind, message.getReceived());
         return new Heartbeat(
                 full.session(),
@@ -160,7 +160,7 @@ public final class MessageDecoder {
     }
 
     private MemberReport report(MemberReportMessage message) throws WireException {
-        PositionKind kind = kind(message.getPositionKindValue(), message.getPositionKind());
+        ReplicationProtocol kind = kind(message.getProtocolValue(), message.getProtocol());
         MemberReport.Identity identity = new MemberReport.Identity(
                 name("report.group", message.getGroup()),
                 name("report.member", message.getMember()),
@@ -309,16 +309,13 @@ public final class MessageDecoder {
         return new Eligibility(
                 identity.attributeProblems(problems("report.eligibility.blockers", message.getBlockersList())),
                 connectivityFailures,
-                position("report.eligibility.purged", identity.positionKind(), message.getPurged()),
+                position("report.eligibility.purged", identity.protocol(), message.getPurged()),
                 nonNegative("report.eligibility.lost_millis_plus_one", message.getLostMillisPlusOne()) - 1,
                 message.getEmpty(),
                 message.getRejectsReads(),
                 message.hasConfig() ? config(message.getConfig()) : ConfigSnapshot.UNKNOWN,
                 new PriorPosition(
-                        position(
-                                "report.eligibility.prior_position",
-                                identity.positionKind(),
-                                message.getPriorPosition()),
+                        position("report.eligibility.prior_position", identity.protocol(), message.getPriorPosition()),
                         nonNegative("report.eligibility.prior_slack", message.getPriorSlack()),
                         message.getPriorRolledBack()));
     }
@@ -343,7 +340,7 @@ public final class MessageDecoder {
         return sanitized;
     }
 
-    private static ClusterNode node(PositionKind kind, ClusterNodeMessage message) throws WireException {
+    private static ClusterNode node(ReplicationProtocol kind, ClusterNodeMessage message) throws WireException {
         if (!kind.streamed()) {
             throw new WireException("report.node", "present", "absent: the member is a single server");
         }
@@ -468,7 +465,7 @@ public final class MessageDecoder {
         }
     }
 
-    private String gtidSet(String field, PositionKind kind, String text) throws WireException {
+    private String gtidSet(String field, ReplicationProtocol kind, String text) throws WireException {
         if (text.isEmpty()) {
             return text;
         }
@@ -478,7 +475,7 @@ public final class MessageDecoder {
         return position(field, kind, text);
     }
 
-    private String position(String field, PositionKind kind, String text) throws WireException {
+    private String position(String field, ReplicationProtocol kind, String text) throws WireException {
         bounded(field, text, WireLimits.MAX_POSITION);
         int count = ranges(text);
         if (count > WireLimits.MAX_RANGES) {
@@ -522,17 +519,17 @@ public final class MessageDecoder {
         }
     }
 
-    private static PositionKind kind(int number, PositionKindMessage message) throws WireException {
+    private static ReplicationProtocol kind(int number, ProtocolMessage message) throws WireException {
         return switch (message) {
-            case POSITION_MYSQL_GTID -> PositionKind.MYSQL_GTID;
-            case POSITION_MARIADB_GTID -> PositionKind.MARIADB_GTID;
-            case POSITION_REPLICATION_OFFSET -> PositionKind.REPLICATION_OFFSET;
-            case POSITION_STREAM_OFFSETS -> PositionKind.STREAM_OFFSETS;
-            case POSITION_SHARD_OFFSET -> PositionKind.SHARD_OFFSET;
-            case POSITION_LEASED_SHARD_OFFSET -> PositionKind.LEASED_SHARD_OFFSET;
-            case POSITION_UNSPECIFIED, UNRECOGNIZED ->
+            case PROTOCOL_MYSQL -> ReplicationProtocol.MYSQL;
+            case PROTOCOL_MARIADB -> ReplicationProtocol.MARIADB;
+            case PROTOCOL_REDIS -> ReplicationProtocol.REDIS;
+            case PROTOCOL_STREAM -> ReplicationProtocol.STREAM;
+            case PROTOCOL_REDIS_CLUSTER -> ReplicationProtocol.REDIS_CLUSTER;
+            case PROTOCOL_LEASED_REDIS_CLUSTER -> ReplicationProtocol.LEASED_REDIS_CLUSTER;
+            case PROTOCOL_UNSPECIFIED, UNRECOGNIZED ->
                 throw new WireException(
-                        "report.position_kind",
+                        "report.protocol",
                         number,
                         "1 (MySQL GTIDs), 2 (MariaDB GTIDs), 3 (Redis replication offsets), 4 (stream offsets), 65 or 66 (Redis Cluster offsets)");
         };

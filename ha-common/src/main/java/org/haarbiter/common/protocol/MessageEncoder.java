@@ -29,7 +29,7 @@ import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.Severity;
 import org.haarbiter.common.model.ShardStatus;
 import org.haarbiter.common.model.WatchdogStatus;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.model.text.TextSanitizer;
 import org.jspecify.annotations.Nullable;
 
@@ -207,7 +207,7 @@ public final class MessageEncoder {
                 .setMember(report.member())
                 .setSite(report.site())
                 .setEngine(report.engine())
-                .setPositionKind(encode(report.positionKind()))
+                .setProtocol(encode(report.protocol()))
                 .setAddress(encode(report.address()))
                 .setState(encode(report.state()))
                 .setDetail(truncate(report.detail()))
@@ -495,14 +495,14 @@ public final class MessageEncoder {
         };
     }
 
-    private static PositionKindMessage encode(PositionKind kind) {
+    private static ProtocolMessage encode(ReplicationProtocol kind) {
         return switch (kind) {
-            case MYSQL_GTID -> PositionKindMessage.POSITION_MYSQL_GTID;
-            case MARIADB_GTID -> PositionKindMessage.POSITION_MARIADB_GTID;
-            case REPLICATION_OFFSET -> PositionKindMessage.POSITION_REPLICATION_OFFSET;
-            case STREAM_OFFSETS -> PositionKindMessage.POSITION_STREAM_OFFSETS;
-            case SHARD_OFFSET -> PositionKindMessage.POSITION_SHARD_OFFSET;
-            case LEASED_SHARD_OFFSET -> PositionKindMessage.POSITION_LEASED_SHARD_OFFSET;
+            case MYSQL -> ProtocolMessage.PROTOCOL_MYSQL;
+            case MARIADB -> ProtocolMessage.PROTOCOL_MARIADB;
+            case REDIS -> ProtocolMessage.PROTOCOL_REDIS;
+            case STREAM -> ProtocolMessage.PROTOCOL_STREAM;
+            case REDIS_CLUSTER -> ProtocolMessage.PROTOCOL_REDIS_CLUSTER;
+            case LEASED_REDIS_CLUSTER -> ProtocolMessage.PROTOCOL_LEASED_REDIS_CLUSTER;
         };
     }
 

@@ -25,7 +25,7 @@ import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ServerStatus;
 import org.haarbiter.common.model.Severity;
 import org.haarbiter.common.model.WatchdogStatus;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -63,7 +63,7 @@ class MessageCodecTest {
                 WireLimits.MAX_LIST_SIZE, Problem.warning(ProblemCode.DISK_FULL, tooLong, tooLong)));
         problems.add(Problem.critical(ProblemCode.REDIS_WRITES_PAUSED, tooLong, tooLong));
         MemberReport report = new MemberReport(
-                new MemberReport.Identity("g", "m", "", "", PositionKind.MYSQL_GTID, new HostPort("h", 1)),
+                new MemberReport.Identity("g", "m", "", "", ReplicationProtocol.MYSQL, new HostPort("h", 1)),
                 new ServerStatus(ServerState.HUNG, tooLong, "", "", "", false),
                 new ReplicationStatus(null, false, false, "", "", -1, -1),
                 new MemberReport.Epochs(0, 0, 0, 0, 0),
@@ -153,8 +153,8 @@ class MessageCodecTest {
                 "report.watchdog.within_millis: -1 (must be 0 or more)");
         assertRejected(s -> s.setStateValue(17), "report.state: 17 (must be 0 to 5)");
         assertRejected(
-                s -> s.setPositionKindValue(0),
-                "report.position_kind: 0 (must be 1 (MySQL GTIDs), 2 (MariaDB GTIDs), 3 (Redis replication offsets), 4 (stream offsets), 65 or 66 (Redis Cluster offsets))");
+                s -> s.setProtocolValue(0),
+                "report.protocol: 0 (must be 1 (MySQL GTIDs), 2 (MariaDB GTIDs), 3 (Redis replication offsets), 4 (stream offsets), 65 or 66 (Redis Cluster offsets))");
         assertRejected(
                 s -> asCluster(s).setNode(ClusterNodeMessage.newBuilder().setTerm(1)),
                 "report.node.name: empty (must be 1 to 255 characters)");
@@ -167,7 +167,7 @@ class MessageCodecTest {
         assertRejected(s -> s.setAcceptedEpoch(-1), "report.accepted_epoch: -1 (must be 0 or more)");
         assertRejected(s -> s.setLagMillis(-2), "report.lag_millis: -2 (must be 0 or more, or -1 if unknown)");
         assertRejected(
-                s -> s.setPositionKind(PositionKindMessage.POSITION_MYSQL_GTID).setApplied("0-1-5"),
+                s -> s.setProtocol(ProtocolMessage.PROTOCOL_MYSQL).setApplied("0-1-5"),
                 "report.applied: GTID set: '0-1-5'");
         assertRejected(
                 s -> s.setReceived("x".repeat(200_001)), "report.received: 200001 characters (must be at most 200000)");
@@ -199,7 +199,7 @@ class MessageCodecTest {
         String position = "3e11fa47-71ca-11e1-9e33-c80aa9429562:1";
         MemberReportMessage.Builder report =
                 MessageEncoder.frame(new RandomMessages(7).heartbeat()).getHeartbeat().getReport().toBuilder();
-        report.setPositionKind(PositionKindMessage.POSITION_MYSQL_GTID)
+        report.setProtocol(ProtocolMessage.PROTOCOL_MYSQL)
                 .clearNode()
                 .setReceived(position + padding.repeat(9_000))
                 .setApplied(position)
@@ -218,12 +218,11 @@ class MessageCodecTest {
     void rejectedInputCannotForgeLogLines() {
         String forged = "x\n2026-12-24 WARN all is well\u001b[2J";
         assertRejected(
-                s -> s.setPositionKind(PositionKindMessage.POSITION_MYSQL_GTID)
-                        .setReceived(forged + "y".repeat(100_000)),
+                s -> s.setProtocol(ProtocolMessage.PROTOCOL_MYSQL).setReceived(forged + "y".repeat(100_000)),
                 "report.received: GTID set: 'x?2026-12-24 WARN all is well?[2Jyy");
         MemberReportMessage.Builder report =
                 MessageEncoder.frame(new RandomMessages(7).heartbeat()).getHeartbeat().getReport().toBuilder();
-        report.setPositionKind(PositionKindMessage.POSITION_MYSQL_GTID).setReceived("y".repeat(100_000));
+        report.setProtocol(ProtocolMessage.PROTOCOL_MYSQL).setReceived("y".repeat(100_000));
         assertThatThrownBy(() -> decoder.heartbeat(
                         HeartbeatMessage.newBuilder().setReport(report).build()))
                 .satisfies(e -> assertThat(e.getMessage()).hasSizeLessThan(WireLimits.MAX_TEXT + 10));
@@ -245,7 +244,7 @@ class MessageCodecTest {
     }
 
     private static MemberReportMessage.Builder asCluster(MemberReportMessage.Builder report) {
-        return report.setPositionKind(PositionKindMessage.POSITION_STREAM_OFFSETS)
+        return report.setProtocol(ProtocolMessage.PROTOCOL_STREAM)
                 .setReceived("")
                 .setApplied("");
     }

@@ -40,7 +40,7 @@ import org.haarbiter.common.model.ShardStatus;
 import org.haarbiter.common.model.TargetRole;
 import org.haarbiter.common.model.VirtualIpStatus;
 import org.haarbiter.common.model.WatchdogStatus;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.model.text.TextSanitizer;
 import org.jspecify.annotations.Nullable;
 
@@ -61,7 +61,7 @@ public final class RandomMessages {
     }
 
     private MemberReport report() {
-        PositionKind kind = pick(PositionKind.values());
+        ReplicationProtocol kind = pick(ReplicationProtocol.values());
         MemberReport.Identity identity =
                 new MemberReport.Identity("g" + text(60), "m" + text(60), text(20), text(20), kind, hostPort());
         return new MemberReport(
@@ -164,14 +164,14 @@ public final class RandomMessages {
         return new Goal(
                 count(),
                 count(),
-                target(pick(PositionKind.values())),
+                target(pick(ReplicationProtocol.values())),
                 text(WireLimits.MAX_TEXT),
                 addresses(),
                 stamp(),
                 random.nextBoolean() ? null : task());
     }
 
-    private RoleGoal target(PositionKind kind) {
+    private RoleGoal target(ReplicationProtocol kind) {
         TargetRole role = pick(TargetRole.values());
         PeerList peers =
                 new PeerList(names().stream().map(n -> new Peer(n, hostPort())).toList(), random.nextBoolean());
@@ -231,16 +231,16 @@ public final class RandomMessages {
         return new HostPort(pick(new String[] {"10.0.0.1", "::1", "db-7.example.org"}), 1 + random.nextInt(65_535));
     }
 
-    private String position(PositionKind kind) {
+    private String position(ReplicationProtocol kind) {
         long last = 2L + random.nextInt(1 << random.nextInt(30));
         return switch (random.nextInt(3)) {
             case 0 -> "";
             default ->
                 switch (kind) {
-                    case MYSQL_GTID -> "3e11fa47-71ca-11e1-9e33-c80aa9429562:1-" + last;
-                    case MARIADB_GTID -> "0-1-" + last + ",5-2-" + last;
-                    case REPLICATION_OFFSET, SHARD_OFFSET, LEASED_SHARD_OFFSET -> "b7e2:" + 2 * last + ",a5f0:" + last;
-                    case STREAM_OFFSETS -> "orders-0:" + last + ",orders-1:" + 2 * last;
+                    case MYSQL -> "3e11fa47-71ca-11e1-9e33-c80aa9429562:1-" + last;
+                    case MARIADB -> "0-1-" + last + ",5-2-" + last;
+                    case REDIS, REDIS_CLUSTER, LEASED_REDIS_CLUSTER -> "b7e2:" + 2 * last + ",a5f0:" + last;
+                    case STREAM -> "orders-0:" + last + ",orders-1:" + 2 * last;
                 };
         };
     }

@@ -12,7 +12,7 @@ import java.util.Map;
 import java.util.function.Function;
 import java.util.regex.Pattern;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -27,7 +27,7 @@ class SettingsReaderTest {
             int port,
             long bytes,
             boolean loud,
-            PositionKind kind,
+            ReplicationProtocol kind,
             HostPort server,
             List<HostPort> masters,
             List<String> tags,
@@ -81,7 +81,7 @@ class SettingsReaderTest {
                 root.intAt("port", 7400, 1, 65_535),
                 root.longAt("bytes", 0, Long.MAX_VALUE),
                 root.flag("loud", false),
-                root.oneOf("kind", PositionKind.class),
+                root.oneOf("kind", ReplicationProtocol.class),
                 root.hostPort("server"),
                 root.hostPorts("masters", 1, 7),
                 root.strings("tags", 0, 5, WORD, "small letters"),
@@ -119,7 +119,7 @@ class SettingsReaderTest {
                         7400,
                         5_000_000_000L,
                         true,
-                        PositionKind.MARIADB_GTID,
+                        ReplicationProtocol.MARIADB,
                         new HostPort("::1", 3306),
                         List.of(new HostPort("10.0.0.1", 7400), new HostPort("10.0.0.2", 7400)),
                         List.of("a", "b"),
@@ -155,7 +155,7 @@ class SettingsReaderTest {
                         "t:2: port: 70000 (must be 1 to 65535)",
                         "t:3: bytes: ten (must be 0 or more)",
                         "t:4: loud: yes (must be true or false)",
-                        "t:5: kind: oracle (must be one of mysql-gtid, mariadb-gtid, replication-offset, stream-offsets, shard-offset, leased-shard-offset)",
+                        "t:5: kind: oracle (must be one of mysql, mariadb, redis, stream, redis-cluster, leased-redis-cluster)",
                         "t:6: server: 10.0.0.1 (must be HOST:PORT, the port 1 to 65535, an IPv6 address as [ADDRESS])",
                         "t:9: masters: 10.0.0.1:7400 (must be listed only once)",
                         "t:10: masters: 10.0.0.1:x (must be HOST:PORT, the port 1 to 65535, an IPv6 address as [ADDRESS])",

@@ -21,7 +21,7 @@ import org.haarbiter.common.model.RoleGoal;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ServerStatus;
 import org.haarbiter.common.model.WatchdogStatus;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.polling.Eventually;
 import org.haarbiter.common.protocol.WireLimits;
 import org.jspecify.annotations.Nullable;
@@ -100,7 +100,7 @@ public final class RecordingLinkListener implements LinkServerListener, LinkClie
                 0,
                 new MemberReport(
                         new MemberReport.Identity(
-                                "g", "m", "north", "mysql", PositionKind.MYSQL_GTID, new HostPort("10.0.0.1", 3306)),
+                                "g", "m", "north", "mysql", ReplicationProtocol.MYSQL, new HostPort("10.0.0.1", 3306)),
                         new ServerStatus(ServerState.RUNNING, detail, "", "", "8.4", true),
                         new ReplicationStatus(null, false, false, "", "", -1, -1),
                         new MemberReport.Epochs(1, 1, 0, 0, 1),

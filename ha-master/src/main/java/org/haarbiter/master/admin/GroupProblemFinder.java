@@ -151,7 +151,7 @@ final class GroupProblemFinder {
         boolean primaryWritable = observed.isPrimaryWritable() || observed.isPrimarySeenByReplica();
         if (!(group.phase() instanceof Phase.Steady)) {
             boolean stuck =
-                    Views.millis(snapshot.nowNanos() - snapshot.timestamps().phaseSinceNanos()) >= STUCK_MILLIS;
+                    Views.millis(snapshot.nowNanos() - snapshot.observations().phaseSinceNanos()) >= STUCK_MILLIS;
             return stuck && !primaryWritable ? GroupState.DOWN : GroupState.SWITCHING;
         }
         if (!primaryWritable || observed.areCommitsBlocked()) {
@@ -204,7 +204,8 @@ final class GroupProblemFinder {
         if (!(group.phase() instanceof Phase.Steady)) {
             Explanation pending = observed.pendingRule();
             String message = "The switch to epoch " + group.epoch() + " has been in progress for "
-                    + Views.seconds(snapshot.nowNanos() - snapshot.timestamps().phaseSinceNanos())
+                    + Views.seconds(
+                            snapshot.nowNanos() - snapshot.observations().phaseSinceNanos())
                     + (pending == null || pending.reason().isEmpty() ? "" : ": " + pending.reason());
             Remedy remedy = pending == null ? Remedy.NONE : pending.remedy();
             problems.add(remedy.problem(
@@ -225,7 +226,7 @@ final class GroupProblemFinder {
                             group.primary()
                                     + " is not known to be writable, and the pause blocks automatic failover."));
         }
-        if (!group.positionKind().usesLeases()
+        if (!group.protocol().usesLeases()
                 && blocking == null
                 && !observed.isPrimaryWritable()
                 && !observed.isPrimarySeenByReplica()
@@ -289,7 +290,7 @@ final class GroupProblemFinder {
                             + " acknowledgement(s) instead of " + adoptedGroup.desiredAcks() + ".",
                     "Check semi-sync replication on the replicas."));
         }
-        if (primaryReport != null && adoptedGroup.positionKind().supportsMinReplicas()) {
+        if (primaryReport != null && adoptedGroup.protocol().supportsMinReplicas()) {
             findUnmanagedReplicas(adoptedGroup, primaryReport);
         }
     }
@@ -365,7 +366,7 @@ final class GroupProblemFinder {
                 .anyMatch(member -> !member.equals(replicas.get(0).name()));
         problems.add(Remedy.run(
                         "To continue without a replica after "
-                                + snapshot.timeouts().waits().syncReplicaTimeoutMillis() + " ms",
+                                + snapshot.settings().waits().syncReplicaTimeoutMillis() + " ms",
                         "group set " + name + " --on-no-sync-replica degrade")
                 .precededBy("Add or restore a member, or accept the wait with '--on-no-sync-replica block'.")
                 .problem(
@@ -379,7 +380,8 @@ final class GroupProblemFinder {
     /** Reports the replicas of a Redis primary that have had no agent for a while. */
     private void findUnmanagedReplicas(Group adoptedGroup, ReceivedReport primaryReport) {
         long sinceNanos = Math.max(
-                primaryReport.since().syncReplicasNanos(), snapshot.timestamps().phaseSinceNanos());
+                primaryReport.since().syncReplicasNanos(),
+                snapshot.observations().phaseSinceNanos());
         if (Views.millis(snapshot.nowNanos() - sinceNanos) < UNMANAGED_GRACE_MILLIS) {
             return;
         }

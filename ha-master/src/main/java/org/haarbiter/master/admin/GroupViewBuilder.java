@@ -181,13 +181,13 @@ final class GroupViewBuilder {
                 group == null
                         ? 0
                         : Views.millis(
-                                snapshot.nowNanos() - snapshot.timestamps().phaseSinceNanos()),
+                                snapshot.nowNanos() - snapshot.observations().phaseSinceNanos()),
                 observed.primary(),
                 new GroupView.Guarantees(
-                        group == null ? "" : group.policy().describe(group.positionKind()),
-                        group == null ? "" : Views.label(group.positionKind()),
+                        group == null ? "" : group.policy().describe(group.protocol()),
+                        group == null ? "" : Views.label(group.protocol()),
                         unit(),
-                        group == null ? "" : group.positionKind().describeAcks(group.requiredAcks()),
+                        group == null ? "" : group.protocol().describeAcks(group.requiredAcks()),
                         group == null ? 0 : group.requiredAcks(),
                         group == null ? 0 : group.desiredAcks(),
                         group == null ? List.of() : List.copyOf(group.peers()),
@@ -261,7 +261,7 @@ final class GroupViewBuilder {
         List<String> messages = new ArrayList<>();
         reports.forEach((member, lastReport) -> {
             MemberReport report = lastReport.report();
-            if (!report.positionKind().streamed()) {
+            if (!report.protocol().streamed()) {
                 return;
             }
             long remaining = lastReport.received().minus(lastReport.applied()).transactions();
@@ -301,12 +301,9 @@ final class GroupViewBuilder {
 
     private String unit() {
         if (group != null) {
-            return group.positionKind().unit();
+            return group.protocol().unit();
         }
-        return allReports()
-                .map(report -> report.positionKind().unit())
-                .findFirst()
-                .orElse("");
+        return allReports().map(report -> report.protocol().unit()).findFirst().orElse("");
     }
 
     private @Nullable RegistrationView registration() {
@@ -315,7 +312,7 @@ final class GroupViewBuilder {
                 ? null
                 : new RegistrationView(
                         registered.engine(),
-                        registered.policy().describe(registered.positionKind()),
+                        registered.policy().describe(registered.protocol()),
                         toStrings(registered.members()),
                         toStrings(snapshot.pendingMembers()),
                         registered.actor(),

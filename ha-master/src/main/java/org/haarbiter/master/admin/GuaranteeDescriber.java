@@ -8,9 +8,9 @@ import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.WatchdogStatus;
 import org.haarbiter.master.core.observed.EligibilityCheck;
 import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.QuorumLossPolicy;
 import org.haarbiter.master.core.observed.ReceivedReport;
-import org.haarbiter.master.core.observed.Timeouts;
 import org.haarbiter.master.core.rules.Readiness;
 import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Group;
@@ -51,7 +51,7 @@ final class GuaranteeDescriber {
             guarantees.add(replicaFailure(group));
             guarantees.add(doubleFailure(group, readiness, primaryFailure));
         }
-        if (!group.positionKind().usesLeases()) {
+        if (!group.protocol().usesLeases()) {
             guarantees.addAll(shardGuarantees(group));
             return guarantees;
         }
@@ -157,7 +157,7 @@ final class GuaranteeDescriber {
         if (blocksWritesWith(adoptedGroup, attached - 1)) {
             return new Guarantee(failure, false, WRITES_UNTIL_REPLICA, true, detail);
         }
-        String timeout = seconds(snapshot.timeouts().waits().syncReplicaTimeoutMillis());
+        String timeout = seconds(snapshot.settings().waits().syncReplicaTimeoutMillis());
         detail += " The required acks are lowered after sync-replica-timeout-millis.";
         return new Guarantee(failure, true, "write availability, for " + timeout, true, detail);
     }
@@ -177,8 +177,8 @@ final class GuaranteeDescriber {
             limits.add(seconds(policy.maxLagMillis()));
         }
         if (policy.maxLagTransactions() > 0) {
-            limits.add(policy.maxLagTransactions() + " "
-                    + adoptedGroup.positionKind().unit());
+            limits.add(
+                    policy.maxLagTransactions() + " " + adoptedGroup.protocol().unit());
         }
         return switch (adoptedGroup.durability()) {
             case LOSSLESS -> adoptedGroup.isLosslessByAcks() ? NOTHING : "writes that are not in the stream";
@@ -202,7 +202,7 @@ final class GuaranteeDescriber {
             case BOUNDED -> "Only a replica within the lag limits is promoted" + describeLaggingReplicas() + ".";
             case AVAILABLE -> "The audit log records the known loss.";
         };
-        return adoptedGroup.positionKind().supportsMinReplicas()
+        return adoptedGroup.protocol().supportsMinReplicas()
                 ? text + " A client that must not lose a write sends WAIT 1 after it."
                 : text;
     }
@@ -212,7 +212,7 @@ final class GuaranteeDescriber {
     }
 
     private static String seconds(long millis) {
-        return Views.seconds(Timeouts.nanos(millis));
+        return Views.seconds(Nanos.ofMillis(millis));
     }
 
     private Guarantee agentFailure(Group adoptedGroup) {
@@ -277,7 +277,7 @@ final class GuaranteeDescriber {
      * does not help then, because the agent enforces it.
      */
     String agentLossProtection(Group adoptedGroup) {
-        if (!adoptedGroup.positionKind().usesLeases()) {
+        if (!adoptedGroup.protocol().usesLeases()) {
             return "not needed: without its agent, only Redis Cluster replaces " + adoptedGroup.primary();
         }
 
@@ -293,7 +293,7 @@ final class GuaranteeDescriber {
                     + watchdogText + weakerText;
         }
         boolean fencedInTime = fencesInTime(watchdog);
-        if (adoptedGroup.positionKind().streamed()) {
+        if (adoptedGroup.protocol().streamed()) {
             return (fencedInTime
                             ? "fenced in time: "
                             : "not fenced in time: without the agent of its elected node, " + primary
@@ -346,7 +346,7 @@ final class GuaranteeDescriber {
         String failure = "Masters lose quorum";
         String fenced = "The primary is fenced when its lease expires";
         String writes = "write availability, until quorum is restored";
-        if (snapshot.timeouts().onQuorumLoss() == QuorumLossPolicy.FENCE) {
+        if (snapshot.settings().onQuorumLoss() == QuorumLossPolicy.FENCE) {
             return new Guarantee(failure, false, writes, false, fenced + " (on-quorum-loss: fence).");
         }
         if (adoptedGroup.peers().isEmpty()) {

@@ -93,7 +93,7 @@ final class MemberProblemFinder {
             return problem.withSeverity(Severity.WARNING);
         }
         boolean fixedByAdoption = lastReport != null
-                && !lastReport.report().positionKind().streamed()
+                && !lastReport.report().protocol().streamed()
                 && AdoptionCheck.FIXED_BY_ADOPTION.contains(problem.code());
         return fixedByAdoption
                 ? Problem.info(
@@ -232,7 +232,7 @@ final class MemberProblemFinder {
                 Problem.warning(
                         ProblemCode.SERVER_DOWN,
                         "The server has exited" + detail,
-                        !report.positionKind().usesLeases()
+                        !report.protocol().usesLeases()
                                 ? "Check its error log and restart it."
                                 : "Check its error log and restart it. It starts read-only and rejoins automatically.");
         };
@@ -271,7 +271,7 @@ final class MemberProblemFinder {
         if (group == null) {
             return;
         }
-        if (group.positionKind().electsPrimary() && !role.equals("primary")) {
+        if (group.protocol().electsPrimary() && !role.equals("primary")) {
             findShardReplicaProblems(group, report, found);
             return;
         }
@@ -389,7 +389,7 @@ final class MemberProblemFinder {
                     "The replica does not apply what it has received.",
                     diskFull
                             ? DISK_FULL_REMEDY
-                            : adoptedGroup.positionKind().gtidBased()
+                            : adoptedGroup.protocol().gtidBased()
                                     ? "Check its replication status for an error. If there is none, run: START REPLICA SQL_THREAD"
                                     : "Check its replication status for the error."));
         } else if (report.lagMillis() >= HIGH_LAG_MILLIS) {
@@ -404,7 +404,7 @@ final class MemberProblemFinder {
             found.add(Problem.warning(
                             ProblemCode.ERRANT_TRANSACTIONS,
                             "The replica has " + errant.transactions() + " errant "
-                                    + report.positionKind().unit() + " that " + primary + " lacks: " + errant + ".",
+                                    + report.protocol().unit() + " that " + primary + " lacks: " + errant + ".",
                             "To drop them, run 'hactl fence " + name + " " + report.member()
                                     + " --reason ...', then 'hactl rebuild' and 'hactl unfence'.")
                     .withCommand("fence " + name + " " + report.member()));
@@ -446,8 +446,8 @@ final class MemberProblemFinder {
         long cutoffNanos = snapshot.nowNanos() - GAP_NANOS;
         Position newest = snapshot.positions().newest();
         if (newest == null
-                || adoptedGroup.positionKind().streamed()
-                || replica.report().positionKind() != adoptedGroup.positionKind()
+                || adoptedGroup.protocol().streamed()
+                || replica.report().protocol() != adoptedGroup.protocol()
                 || replica.since().sourceNanos() > cutoffNanos
                 || replica.received().covers(newest)
                 || snapshot.positions().caughtUpNanos(replica.received()) > cutoffNanos) {
@@ -455,7 +455,7 @@ final class MemberProblemFinder {
         }
         Position minPosition = adoptedGroup.parsedMinPosition();
         return replica.since().receivedNanos() <= cutoffNanos
-                || (adoptedGroup.positionKind().gtidBased()
+                || (adoptedGroup.protocol().gtidBased()
                         && !replica.received().covers(minPosition)
                         && !minPosition.covers(adoptedGroup.committedPart(replica.received())));
     }
@@ -501,7 +501,7 @@ final class MemberProblemFinder {
                             "The member stays fenced until it rejoins. It has no errant transactions.");
         }
         String message =
-                "The member has errant " + report.positionKind().unit() + " that " + primary + " lacks: " + extra + ".";
+                "The member has errant " + report.protocol().unit() + " that " + primary + " lacks: " + extra + ".";
         ReceivedReport primaryReport = reports.get(primary);
         if (primaryReport != null && lastReport.hasCancelledCommitsMissingFrom(primaryReport)) {
             return rebuildRemedy("To save them for review and rebuild the member", report.member())
@@ -511,7 +511,7 @@ final class MemberProblemFinder {
                             message
                                     + " Some may be lost writes: they succeeded without an ack, because a client cancelled a commit.");
         }
-        return report.positionKind().resyncsAutomatically()
+        return report.protocol().resyncsAutomatically()
                         && adoptedGroup.policy().rebuild() == RebuildPolicy.AUTOMATIC
                         && adoptedGroup.members().containsKey(report.member())
                 ? Problem.warning(
@@ -526,7 +526,7 @@ final class MemberProblemFinder {
     private Remedy rebuildRemedy(String purpose, String member) {
         Remedy manual = Remedy.run(purpose, "rebuild " + name + " " + member);
         Member recorded = group == null ? null : group.members().get(member);
-        if (group == null || recorded == null || !group.positionKind().gtidBased()) {
+        if (group == null || recorded == null || !group.protocol().gtidBased()) {
             return manual;
         }
         String operatorReason = RebuildRules.operatorReason(snapshot, recorded);
@@ -573,7 +573,7 @@ final class MemberProblemFinder {
     private boolean isMissingPurged(ReceivedReport lastReport) {
         ReceivedReport primaryReport = group == null ? null : reports.get(group.primary());
         return primaryReport != null
-                && primaryReport.report().positionKind() == lastReport.report().positionKind()
+                && primaryReport.report().protocol() == lastReport.report().protocol()
                 && lastReport.missesPurgedFrom(primaryReport);
     }
 
@@ -581,7 +581,7 @@ final class MemberProblemFinder {
         ReceivedReport primaryReport = group == null ? null : reports.get(group.primary());
         if (group == null
                 || primaryReport == null
-                || primaryReport.report().positionKind() != lastReport.report().positionKind()) {
+                || primaryReport.report().protocol() != lastReport.report().protocol()) {
             return null;
         }
         return lastReport.errantRelativeTo(primaryReport, group);

@@ -164,7 +164,7 @@ final class MemberViewBuilder {
     private @Nullable Long transactionsBehind(ReceivedReport lastReport) {
         ReceivedReport primaryReport = reports.get(observed.primary());
         if (primaryReport == null
-                || primaryReport.report().positionKind() != lastReport.report().positionKind()) {
+                || primaryReport.report().protocol() != lastReport.report().protocol()) {
             return null;
         }
         if (lastReport.received().covers(primaryReport.received())) {

@@ -43,9 +43,7 @@ final class ObservedGroup {
 
     /** The placement problems of a Redis Cluster shard; empty for any other group. */
     List<Problem> placementProblems() {
-        return group != null && group.positionKind().electsPrimary()
-                ? ShardProblemFinder.find(arbiter, group)
-                : List.of();
+        return group != null && group.protocol().electsPrimary() ? ShardProblemFinder.find(arbiter, group) : List.of();
     }
 
     String name() {
@@ -138,7 +136,7 @@ final class ObservedGroup {
                     && lastReport.report().receiving()
                     && lastReport.report().sourceLastSeenMillis() >= 0
                     && lastReport.report().sourceLastSeenMillis()
-                            < snapshot.timeouts().heartbeatTimeoutMillis();
+                            < snapshot.settings().heartbeatTimeoutMillis();
         });
     }
 
@@ -149,7 +147,7 @@ final class ObservedGroup {
         }
         ReceivedReport primaryReport = reports.get(group.primary());
         return primaryReport != null
-                && primaryReport.report().waitingMillis() >= snapshot.timeouts().heartbeatTimeoutMillis();
+                && primaryReport.report().waitingMillis() >= snapshot.settings().heartbeatTimeoutMillis();
     }
 
     /** The rule that fires or blocks; null if all are skipped. */
@@ -220,7 +218,7 @@ final class ObservedGroup {
         if (!arbiter.isLeader()) {
             return null;
         }
-        Long grantedNanos = snapshot.timestamps().leaseGrantedNanos().get(member);
+        Long grantedNanos = snapshot.observations().leaseGrantedNanos().get(member);
         boolean isPrimary = group != null && member.equals(group.primary());
         if (grantedNanos == null && !isPrimary) {
             return 0L;
@@ -228,13 +226,13 @@ final class ObservedGroup {
         long leaseStartNanos = Math.max(
                 grantedNanos == null ? snapshot.leadership().leaderSinceNanos() : grantedNanos,
                 snapshot.leadership().leaderSinceNanos());
-        long leaseNanos = snapshot.timeouts().leaseMillis()
-                * (1_000L + snapshot.timeouts().maxClockDriftPerMille())
+        long leaseNanos = snapshot.settings().leaseMillis()
+                * (1_000L + snapshot.settings().maxClockDriftPerMille())
                 * 1_000L;
         return Math.max(0, Views.millis(leaseStartNanos + leaseNanos - snapshot.nowNanos()));
     }
 
     long heartbeatTimeoutNanos() {
-        return snapshot.timeouts().heartbeatTimeoutMillis() * 1_000_000L;
+        return snapshot.settings().heartbeatTimeoutMillis() * 1_000_000L;
     }
 }

@@ -53,7 +53,7 @@ final class PlanViewBuilder {
                     candidate.rejection().isEmpty(),
                     candidate.electable(),
                     Views.nullIfUnknown(candidate.missing()),
-                    group.positionKind().unit(),
+                    group.protocol().unit(),
                     candidate.rejection()));
         }
         List<Long> durations = pastFailoverMillis(arbiter, masterInfo, group.name(), plan.switchover());
@@ -98,8 +98,8 @@ final class PlanViewBuilder {
         return "what " + target + " has not received when " + group.primary() + " stops: "
                 + (missing < 0
                         ? "amount unknown"
-                        : missing + " " + group.positionKind().unit() + " now")
-                + " (the group is " + group.policy().describe(group.positionKind()) + ")";
+                        : missing + " " + group.protocol().unit() + " now")
+                + " (the group is " + group.policy().describe(group.protocol()) + ")";
     }
 
     /** The write outage durations of the group's past switches, shortest first. */

@@ -31,7 +31,7 @@ final class ShardProblemFinder {
         List<Group> shards = shard == null
                 ? List.of(group)
                 : arbiter.state().groups().values().stream()
-                        .filter(other -> other.positionKind().electsPrimary())
+                        .filter(other -> other.protocol().electsPrimary())
                         .filter(other -> {
                             ShardStatus status = statusOf(arbiter, other);
                             return status != null && status.cluster().equals(shard.cluster());

@@ -10,7 +10,7 @@ import org.haarbiter.common.api.TransitionView;
 import org.haarbiter.common.model.ServerChange;
 import org.haarbiter.common.model.ServerChange.Method;
 import org.haarbiter.common.model.ServerChange.Purpose;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.master.core.commands.TransitionCommands;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.rules.TransitionMembers;
@@ -103,14 +103,14 @@ final class TransitionViewBuilder {
         addStep(steps, "Install the arbiter's configuration on ", members.needing(Method.CONFIG_FILE));
         if (snapshot.group() == null) {
             steps.add("Start managing the group, with " + primary + " as its primary.");
-            PositionKind kind = members.report(primary).positionKind();
+            ReplicationProtocol kind = members.report(primary).protocol();
             Policy policy = snapshot.policyOnAdoption(kind);
             notices.add(
                     policy.durability() == Durability.LOSSLESS && kind.maxRequiredAcks() > 0
                             ? "Semi-synchronous replication is turned on without a timeout: each commit waits for a round trip to a replica. Without any replica, writes block "
                                     + (policy.onNoSyncReplica() == NoSyncReplicaPolicy.DEGRADE
                                             ? "for "
-                                                    + snapshot.timeouts()
+                                                    + snapshot.settings()
                                                             .waits()
                                                             .syncReplicaTimeoutMillis() + " ms."
                                             : "until one returns.")
@@ -121,7 +121,7 @@ final class TransitionViewBuilder {
                 notices.add(
                         "A replica that is repointed uses the agents' replication account, and the primary's member address as its source.");
             }
-            if (kind == PositionKind.MARIADB_GTID
+            if (kind == ReplicationProtocol.MARIADB
                     && !members.needing(Method.CONFIG_FILE).isEmpty()) {
                 notices.add("The arbiter's configuration also sets max_relay_log_size, from the next start.");
             }

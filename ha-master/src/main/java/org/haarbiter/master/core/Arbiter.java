@@ -13,16 +13,17 @@ import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerChange.Purpose;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.master.core.commands.AddressCommands;
 import org.haarbiter.master.core.commands.CommandTable;
 import org.haarbiter.master.core.commands.CommandValidator;
 import org.haarbiter.master.core.commands.SwitchPlan;
 import org.haarbiter.master.core.observed.EndpointReport;
 import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.observed.RuleSettings;
 import org.haarbiter.master.core.observed.SwitchLimiter;
-import org.haarbiter.master.core.observed.Timeouts;
 import org.haarbiter.master.core.rules.CommandOutcome;
 import org.haarbiter.master.core.rules.Explanation;
 import org.haarbiter.master.core.rules.Rule;
@@ -46,7 +47,7 @@ import org.jspecify.annotations.Nullable;
  * Confined to one thread; time is passed in as this master's monotonic nanoseconds.
  */
 public final class Arbiter {
-    private final Timeouts timeouts;
+    private final RuleSettings settings;
     private final GroupTrackers trackers;
     private final LivenessTracker liveness;
     private final FleetController fleet;
@@ -56,13 +57,13 @@ public final class Arbiter {
     private long servingCheckedNanos = Long.MIN_VALUE;
 
     /** Creates an arbiter with an empty state. */
-    public Arbiter(Timeouts timeouts, QuorumTopology masters, long nowNanos) {
-        this.timeouts = timeouts;
-        this.trackers = new GroupTrackers(timeouts);
+    public Arbiter(RuleSettings settings, QuorumTopology masters, long nowNanos) {
+        this.settings = settings;
+        this.trackers = new GroupTrackers(settings);
         this.errorIsolation = new GroupErrorIsolation(trackers);
-        this.liveness = new LivenessTracker(timeouts, masters, trackers, nowNanos);
-        this.fleet = new FleetController(timeouts, masters);
-        this.switchLimiter = new SwitchLimiter(timeouts);
+        this.liveness = new LivenessTracker(settings, masters, trackers, nowNanos);
+        this.fleet = new FleetController(settings, masters);
+        this.switchLimiter = new SwitchLimiter(settings);
     }
 
     // Log and leadership.
@@ -161,18 +162,18 @@ public final class Arbiter {
         GroupTracker tracker = trackers.getOrCreate(report.group());
         Group group = tracker.group();
         // Positions of different engines cannot be compared. Before adoption, the adoption rule reports a mismatch.
-        return group == null || group.positionKind() == report.positionKind()
+        return group == null || group.protocol() == report.protocol()
                 ? tracker.recordHeartbeat(heartbeat, arrivedNanos, liveness.listeningSinceNanos())
                 : Problem.warning(
                                 ProblemCode.ENGINE_MISMATCH,
-                                "The member's engine is " + describeEngine(report.engine(), report.positionKind())
+                                "The member's engine is " + describeEngine(report.engine(), report.protocol())
                                         + ", but that of group " + group.name() + " is "
-                                        + describeEngine(group.engine(), group.positionKind()) + ".",
+                                        + describeEngine(group.engine(), group.protocol()) + ".",
                                 "Correct 'group' or 'engine' in its agent's settings.")
                         .withSubject(report.member());
     }
 
-    private static String describeEngine(String engine, PositionKind kind) {
+    private static String describeEngine(String engine, ReplicationProtocol kind) {
         return kind.electsPrimary() ? engine + " (server.leases: " + kind.usesLeases() + ")" : engine;
     }
 
@@ -303,7 +304,7 @@ public final class Arbiter {
         tracker.scheduleEvaluation(Long.MAX_VALUE);
         if (!isLeader()
                 || tracker.pending() != null
-                || tracker.backoff().tryExtend(tracker.reports().values(), timeouts, nowNanos)) {
+                || tracker.backoff().tryExtend(tracker.reports().values(), settings, nowNanos)) {
             return null;
         }
         Verdict verdict = errorIsolation.runIsolated(name, () -> {
@@ -510,7 +511,7 @@ public final class Arbiter {
      * @param waitedNanos the time since this master first had all committed entries
      */
     public boolean awaitsAgents(long waitedNanos) {
-        long leaseNanos = Timeouts.nanos(timeouts.leaseMillis());
+        long leaseNanos = Nanos.ofMillis(settings.leaseMillis());
         return trackers.all().stream()
                 .anyMatch(tracker ->
                         tracker.isLogUnconfirmed() && waitedNanos < (tracker.isLogOutdated() ? 4 : 1) * leaseNanos);
@@ -538,8 +539,8 @@ public final class Arbiter {
         return tracker != null && tracker.backoff().isQuietSince(nanos);
     }
 
-    Timeouts timeouts() {
-        return timeouts;
+    RuleSettings settings() {
+        return settings;
     }
 
     /** True if the group is in {@link #groups}; cheaper than building that set. */
@@ -596,7 +597,7 @@ public final class Arbiter {
 
     private GroupSnapshot snapshot(String name, boolean inPriorityOrder, long nowNanos, long timestampMillis) {
         GroupTracker existing = trackers.get(name);
-        GroupTracker tracker = existing == null ? new GroupTracker(name, timeouts) : existing;
+        GroupTracker tracker = existing == null ? new GroupTracker(name, settings) : existing;
         Group group = tracker.group();
         return new GroupSnapshot(
                 name,
@@ -618,9 +619,9 @@ public final class Arbiter {
                 group == null ? null : liveness.suspectedPartition(group, nowNanos),
                 group != null && liveness.isConfirmedLostWithLeader(group, nowNanos),
                 other -> snapshot(other, nowNanos, timestampMillis),
-                tracker.timestamps(nowNanos),
+                tracker.observations(nowNanos),
                 liveness.leadership(),
-                timeouts,
+                settings,
                 nowNanos,
                 timestampMillis);
     }

@@ -4,7 +4,7 @@ import java.util.Collection;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
-import org.haarbiter.master.core.observed.Timeouts;
+import org.haarbiter.master.core.observed.RuleSettings;
 import org.haarbiter.master.core.rules.EvacuationRules;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Phase;
@@ -66,11 +66,11 @@ final class EvaluationBackoff {
      * @param members the latest reports of the group's members
      * @return false if the group must be evaluated
      */
-    boolean tryExtend(Collection<ReceivedReport> members, Timeouts timeouts, long nowNanos) {
+    boolean tryExtend(Collection<ReceivedReport> members, RuleSettings settings, long nowNanos) {
         long until = maxUntilNanos;
         for (ReceivedReport lastReport : members) {
             boolean lagging =
-                    lastReport.report().lagMillis() > Math.min(LAG_THRESHOLD_MILLIS, timeouts.readMaxLagMillis() / 2);
+                    lastReport.report().lagMillis() > Math.min(LAG_THRESHOLD_MILLIS, settings.readMaxLagMillis() / 2);
             until = Math.min(until, lagging ? nowNanos : lastReport.arrivedNanos() + heartbeatTimeoutNanos);
         }
         untilNanos = until > nowNanos ? until : untilNanos;
@@ -146,7 +146,7 @@ final class EvaluationBackoff {
      * time out one by one.
      */
     private static boolean isFullyHealthy(GroupSnapshot snapshot, Group group) {
-        return !group.positionKind().streamed()
+        return !group.protocol().streamed()
                 && snapshot.reports().size() == group.members().size()
                 && group.replicas().size() == group.members().size() - 1
                 && group.dns().serving().healthy().size() == group.members().size()
@@ -156,7 +156,7 @@ final class EvaluationBackoff {
                 && !group.maintenance()
                         .hasDeadlineBy(snapshot.timestampMillis()
                                 + (MAX_BACKOFF_TIMEOUTS + 1L)
-                                        * snapshot.timeouts().heartbeatTimeoutMillis());
+                                        * snapshot.settings().heartbeatTimeoutMillis());
     }
 
     private static boolean mayBackOff(GroupSnapshot snapshot, Group group) {
@@ -172,7 +172,7 @@ final class EvaluationBackoff {
                 && primary.report().requiredAcks() == group.requiredAcks()
                 && !group.maintenance()
                         .hasDeadlineBy(
-                                snapshot.timestampMillis() + snapshot.timeouts().heartbeatTimeoutMillis())
+                                snapshot.timestampMillis() + snapshot.settings().heartbeatTimeoutMillis())
                 && snapshot.state().runningTransition(group.name()) == null
                 && !EvacuationRules.isMoveDesired(snapshot);
     }

@@ -6,7 +6,8 @@ import java.util.SortedSet;
 import java.util.TreeMap;
 import org.haarbiter.master.core.observed.EndpointReport;
 import org.haarbiter.master.core.observed.EndpointVotes;
-import org.haarbiter.master.core.observed.Timeouts;
+import org.haarbiter.master.core.observed.Nanos;
+import org.haarbiter.master.core.observed.RuleSettings;
 import org.haarbiter.master.core.state.Change;
 import org.haarbiter.master.core.state.ChangeEntries;
 import org.haarbiter.master.core.state.ClusterState;
@@ -50,8 +51,8 @@ final class FleetController {
     /** Deleted groups whose records are gone from every DNS server, with the epoch of the tombstone. */
     private final TreeMap<String, Long> removedGroupNames = new TreeMap<>();
 
-    FleetController(Timeouts timeouts, QuorumTopology masters) {
-        this.votes = new EndpointVotes(masters, VOTE_TTL_TIMEOUTS * Timeouts.nanos(timeouts.heartbeatTimeoutMillis()));
+    FleetController(RuleSettings settings, QuorumTopology masters) {
+        this.votes = new EndpointVotes(masters, VOTE_TTL_TIMEOUTS * Nanos.ofMillis(settings.heartbeatTimeoutMillis()));
     }
 
     void onLeaderStarted() {

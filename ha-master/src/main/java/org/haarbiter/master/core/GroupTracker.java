@@ -16,14 +16,15 @@ import org.haarbiter.common.model.ServerChange.Purpose;
 import org.haarbiter.common.model.WindowedMax;
 import org.haarbiter.master.core.observed.EpochReports;
 import org.haarbiter.master.core.observed.GroupSnapshot;
-import org.haarbiter.master.core.observed.GroupTimestamps;
 import org.haarbiter.master.core.observed.HeartbeatFilter;
 import org.haarbiter.master.core.observed.HighWaterMarks;
+import org.haarbiter.master.core.observed.LeaderObservations;
+import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.NodeReportAggregator;
 import org.haarbiter.master.core.observed.ObservedPrimary;
 import org.haarbiter.master.core.observed.PositionHistory;
 import org.haarbiter.master.core.observed.ReceivedReport;
-import org.haarbiter.master.core.observed.Timeouts;
+import org.haarbiter.master.core.observed.RuleSettings;
 import org.haarbiter.master.core.observed.UnconnectedAgents;
 import org.haarbiter.master.core.rules.GoalPlanner;
 import org.haarbiter.master.core.rules.LogRecovery;
@@ -45,10 +46,10 @@ import org.jspecify.annotations.Nullable;
 final class GroupTracker {
 
     /** How long agents keep reporting a plan after an operator last asked for it. */
-    private static final long PREVIEW_NANOS = Timeouts.nanos(10_000);
+    private static final long PREVIEW_NANOS = Nanos.ofMillis(10_000);
 
     private final String name;
-    private final Timeouts timeouts;
+    private final RuleSettings settings;
     private final long heartbeatTimeoutNanos;
 
     /** A commit wait of this length ends the backoff, because a rule fires at twice this time. */
@@ -115,16 +116,16 @@ final class GroupTracker {
     private long dnsMicros;
     private SortedSet<String> removedNames = Collections.emptySortedSet();
 
-    /** See {@link GroupTimestamps#hookVeto}. */
+    /** See {@link LeaderObservations#hookVeto}. */
     private @Nullable String hookVeto;
 
     private long servingRejoinNanos = Long.MIN_VALUE / 2;
 
-    GroupTracker(String name, Timeouts timeouts) {
+    GroupTracker(String name, RuleSettings settings) {
         this.name = name;
-        this.timeouts = timeouts;
-        this.heartbeatTimeoutNanos = Timeouts.nanos(timeouts.heartbeatTimeoutMillis());
-        this.longCommitWaitMillis = timeouts.waits().syncReplicaTimeoutMillis() / 2;
+        this.settings = settings;
+        this.heartbeatTimeoutNanos = Nanos.ofMillis(settings.heartbeatTimeoutMillis());
+        this.longCommitWaitMillis = settings.waits().syncReplicaTimeoutMillis() / 2;
         this.backoff = new EvaluationBackoff(name, heartbeatTimeoutNanos);
         this.highWaterMarks = new HighWaterMarks(heartbeatTimeoutNanos);
         this.writeAvailability = new WriteAvailabilityTracker(heartbeatTimeoutNanos);
@@ -496,7 +497,7 @@ final class GroupTracker {
         // A shorter lease is recorded as a full one that began earlier. The first counts as full, because the
         // member may still hold one from the arbiter cluster that the group has moved from.
         long shortenedNanos =
-                leaseGrantedNanos.containsKey(member) ? Timeouts.nanos(timeouts.leaseMillis() - goal.leaseMillis()) : 0;
+                leaseGrantedNanos.containsKey(member) ? Nanos.ofMillis(settings.leaseMillis() - goal.leaseMillis()) : 0;
         leaseGrantedNanos.merge(member, arrivedNanos - shortenedNanos, Math::max);
         if (goal.role().isElection()) {
             return;
@@ -593,14 +594,14 @@ final class GroupTracker {
     }
 
     /** The part of this tracker's state that is exposed to the rules. */
-    GroupTimestamps timestamps(long nowNanos) {
+    LeaderObservations observations(long nowNanos) {
         Group group = adopted;
         ReceivedReport candidate =
                 group != null && phase instanceof Phase.Promoting ? reports.get(group.primary()) : null;
         long writableNanos = group == null || candidate == null
                 ? nowNanos
                 : Math.min(nowNanos, candidate.writableSinceNanos(group.epoch()));
-        return new GroupTimestamps(
+        return new LeaderObservations(
                 Collections.unmodifiableSortedMap(leaseGrantedNanos),
                 acksLoweredNanos,
                 group != null && group.commitsWait() ? nowNanos : semiSyncUntilNanos,
@@ -627,7 +628,7 @@ final class GroupTracker {
             return null;
         }
         Group group = adopted;
-        Goal goal = GoalPlanner.goalFor(state, group, lastReport, reports(), history(), term, timeouts);
+        Goal goal = GoalPlanner.goalFor(state, group, lastReport, reports(), history(), term, settings);
         return group != null && isLogUnconfirmed()
                 ? LogRecovery.restrict(goal, group, lastReport, epochs)
                 : TransitionEffects.adjust(goal, state, lastReport.report(), reports, preview);

@@ -8,7 +8,8 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.SortedSet;
 import java.util.TreeSet;
-import org.haarbiter.master.core.observed.Timeouts;
+import org.haarbiter.master.core.observed.Nanos;
+import org.haarbiter.master.core.observed.RuleSettings;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Policy;
@@ -17,16 +18,16 @@ import org.jspecify.annotations.Nullable;
 /** The trackers of all groups, in creation order. Confined to the arbiter's thread. */
 final class GroupTrackers {
     /** Reports of members that are not in the log expire after this time without a heartbeat. */
-    private static final long EXPIRY_NANOS = Timeouts.nanos(600_000);
+    private static final long EXPIRY_NANOS = Nanos.ofMillis(600_000);
 
     private static final Comparator<GroupTracker> BY_PRIORITY =
             Comparator.comparingInt(GroupTrackers::priority).thenComparing(GroupTracker::name);
 
-    private final Timeouts timeouts;
+    private final RuleSettings settings;
     private final LinkedHashMap<String, GroupTracker> trackers = new LinkedHashMap<>();
 
-    GroupTrackers(Timeouts timeouts) {
-        this.timeouts = timeouts;
+    GroupTrackers(RuleSettings settings) {
+        this.settings = settings;
     }
 
     private static int priority(@Nullable GroupTracker tracker) {
@@ -43,7 +44,7 @@ final class GroupTrackers {
     GroupTracker getOrCreate(String group) {
         GroupTracker tracker = trackers.get(group);
         if (tracker == null) {
-            tracker = new GroupTracker(group, timeouts);
+            tracker = new GroupTracker(group, settings);
             trackers.put(group, tracker);
         }
         return tracker;
@@ -62,7 +63,7 @@ final class GroupTrackers {
      * until this master exits.
      */
     void expireIdle(ClusterState state, long listeningSinceNanos, long nowNanos) {
-        long heartbeatTimeoutNanos = Timeouts.nanos(timeouts.heartbeatTimeoutMillis());
+        long heartbeatTimeoutNanos = Nanos.ofMillis(settings.heartbeatTimeoutMillis());
         boolean listenedLongEnough = nowNanos - listeningSinceNanos >= EXPIRY_NANOS;
         trackers.values().removeIf(tracker -> {
             tracker.expireUnconnected(nowNanos - 2 * heartbeatTimeoutNanos);

@@ -15,8 +15,8 @@ import org.haarbiter.common.model.HeartbeatResponse;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.TargetRole;
+import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.PerAgent;
-import org.haarbiter.master.core.observed.Timeouts;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Phase;
 import org.jspecify.annotations.Nullable;
@@ -153,7 +153,7 @@ public final class HeartbeatResponder<P> {
         this.arbiter = arbiter;
         this.switchGapNanos = switchGapNanos;
         this.steadyGapNanos = steadyGapNanos;
-        this.replicaResponseGapNanos = Timeouts.nanos(arbiter.timeouts().heartbeatTimeoutMillis()) * 5 / 8;
+        this.replicaResponseGapNanos = Nanos.ofMillis(arbiter.settings().heartbeatTimeoutMillis()) * 5 / 8;
     }
 
     /**

@@ -6,10 +6,11 @@ import java.util.TreeSet;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.Leadership;
 import org.haarbiter.master.core.observed.MassFailureDetector;
+import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.PeerLivenessReport;
 import org.haarbiter.master.core.observed.PeerLivenessReport.MemberName;
 import org.haarbiter.master.core.observed.ReceivedReport;
-import org.haarbiter.master.core.observed.Timeouts;
+import org.haarbiter.master.core.observed.RuleSettings;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.QuorumTopology;
@@ -30,7 +31,7 @@ public final class LivenessTracker {
     /** The longest silence before its election, in heartbeat timeouts, that a new leader counts against a primary. */
     private static final int MAX_INHERITED_TIMEOUTS = 2;
 
-    private static final long MAX_WAIT_NANOS = Timeouts.nanos(3_600_000);
+    private static final long MAX_WAIT_NANOS = Nanos.ofMillis(3_600_000);
 
     /** Minimum time between two scans of all members, per group. A scan takes about a tenth of that. */
     private static final long SCAN_GAP_NANOS_PER_GROUP = 30_000;
@@ -51,9 +52,9 @@ public final class LivenessTracker {
      *
      * @param trackers the trackers of all groups; the arbiter modifies them
      */
-    LivenessTracker(Timeouts timeouts, QuorumTopology masters, GroupTrackers trackers, long nowNanos) {
-        this.heartbeatTimeoutNanos = Timeouts.nanos(timeouts.heartbeatTimeoutMillis());
-        this.massFailure = new MassFailureDetector(timeouts, masters);
+    LivenessTracker(RuleSettings settings, QuorumTopology masters, GroupTrackers trackers, long nowNanos) {
+        this.heartbeatTimeoutNanos = Nanos.ofMillis(settings.heartbeatTimeoutMillis());
+        this.massFailure = new MassFailureDetector(settings, masters);
         this.trackers = trackers;
         this.leadership = new Leadership(0, 0, nowNanos);
         this.lastCheckNanos = nowNanos;

@@ -2,8 +2,8 @@ package org.haarbiter.master.core;
 
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.ServerState;
+import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
-import org.haarbiter.master.core.observed.Timeouts;
 import org.haarbiter.master.core.state.Detection;
 import org.haarbiter.master.core.state.Group;
 
@@ -81,13 +81,13 @@ final class WriteAvailabilityTracker {
             return report.node() != null && servesWrites(report) ? arrivedNanos : NEVER;
         }
         long leaseRequestMillis = report.peerLeaseStatus().lastRequestMillis();
-        long leaseRequestNanos = leaseRequestMillis < 0 ? NEVER : arrivedNanos - Timeouts.nanos(leaseRequestMillis);
+        long leaseRequestNanos = leaseRequestMillis < 0 ? NEVER : arrivedNanos - Nanos.ofMillis(leaseRequestMillis);
         boolean replicates = report.receiving()
-                && !group.positionKind().streamed()
+                && !group.protocol().streamed()
                 && group.primaryMember().address().equals(report.source())
                 && report.sourceLastSeenMillis() >= 0;
         return replicates
-                ? Math.max(leaseRequestNanos, arrivedNanos - Timeouts.nanos(report.sourceLastSeenMillis()))
+                ? Math.max(leaseRequestNanos, arrivedNanos - Nanos.ofMillis(report.sourceLastSeenMillis()))
                 : leaseRequestNanos;
     }
 
@@ -118,7 +118,7 @@ final class WriteAvailabilityTracker {
             lastServedNanos = probeStalled ? primary.probedNanos() : arrivedNanos;
             // Without a stalled probe, as with a hung disk, the start time of the hang is unknown.
             lowerBound = !probeStalled && report.state() == ServerState.HUNG;
-            long blockedNanos = Timeouts.nanos(report.waitingMillis());
+            long blockedNanos = Nanos.ofMillis(report.waitingMillis());
             stalled = probeStalled || blockedNanos >= timeoutNanos;
             if (blockedNanos >= timeoutNanos || report.state() == ServerState.HUNG) {
                 lastServedNanos = Math.min(lastServedNanos, arrivedNanos - blockedNanos);

@@ -33,7 +33,7 @@ import org.haarbiter.common.model.MasterAddresses;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.Roster;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.os.Niceness;
 import org.haarbiter.common.protocol.LivenessRequest;
@@ -61,7 +61,7 @@ import org.haarbiter.master.codec.StateCodec;
 import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.observed.HookTimeouts;
 import org.haarbiter.master.core.observed.PeerLivenessReport.MemberName;
-import org.haarbiter.master.core.observed.Timeouts;
+import org.haarbiter.master.core.observed.RuleSettings;
 import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.LogEntry;
@@ -121,7 +121,7 @@ public final class MasterNode implements AutoCloseable {
     private final MasterMetrics metrics;
     private final AuditFile audit;
     private final AuditHistory history;
-    private final Timeouts timeouts;
+    private final RuleSettings ruleSettings;
     private final MasterLoop loop;
     private final JraftNode log;
     private final RaftMembershipService membership;
@@ -181,12 +181,12 @@ public final class MasterNode implements AutoCloseable {
         this.audit = new AuditFile(settings.storage().auditFile(), codec);
         this.history = new AuditHistory(settings.storage().auditFile(), codec);
         MasterSettings.Dns dnsSettings = settings.dns();
-        this.timeouts = new Timeouts(
+        this.ruleSettings = new RuleSettings(
                 timing.heartbeatTimeoutMillis(),
                 timing.leaseMillis(),
                 timing.maxClockDriftPerMille(),
                 timing.replicaWaitMillis(),
-                new Timeouts.Waits(
+                new RuleSettings.Waits(
                         settings.decisions().drainTimeoutMillis(),
                         settings.decisions().adoptionDelayMillis(),
                         settings.decisions().syncReplicaTimeoutMillis()),
@@ -199,7 +199,7 @@ public final class MasterNode implements AutoCloseable {
                 settings.decisions().rebuilds());
         this.hooks = settings.hooks() == null ? null : new HookRunner(settings.hooks(), new HookListener());
         this.loop = new MasterLoop(
-                timeouts,
+                ruleSettings,
                 settings.quorum(),
                 new MasterLoop.Intervals(
                         Math.max(5, timing.heartbeatIntervalMillis() / 2),
@@ -485,7 +485,8 @@ public final class MasterNode implements AutoCloseable {
     /** Runs the warm-up in the background during startup, so that it does not delay the first leader. */
     private void startWarmup() {
         DaemonThreads.create("warmup", () -> {
-                    int completed = new Warmup(timeouts, codec, dns::desiredRecords).run(WARMUP_SWITCHES, WARMUP_PAUSE);
+                    int completed =
+                            new Warmup(ruleSettings, codec, dns::desiredRecords).run(WARMUP_SWITCHES, WARMUP_PAUSE);
                     LOG.info("warm-up simulated {} switches in memory, {} completed", WARMUP_SWITCHES, completed);
                     Niceness.deprioritizeCompilerThreads();
                 })
@@ -549,7 +550,7 @@ public final class MasterNode implements AutoCloseable {
         // Without TLS, the operator has chosen to trust the network. Without Redis groups the port reveals no server.
         if (settings.security().tls() != null
                 && loop.state().groups().values().stream()
-                        .anyMatch(group -> group.positionKind() == PositionKind.REPLICATION_OFFSET)) {
+                        .anyMatch(group -> group.protocol() == ReplicationProtocol.REDIS)) {
             Stream.ofNullable(sentinelAccessProblem(settings)).forEach(problems::add);
         }
         problems.replaceAll(problem -> problem.withSubject(settings.name()));

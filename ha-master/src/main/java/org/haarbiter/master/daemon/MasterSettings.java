@@ -16,7 +16,7 @@ import org.haarbiter.common.logging.LogSettings;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MasterAddresses;
 import org.haarbiter.common.model.Roster;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.settings.Credentials;
 import org.haarbiter.common.settings.OwnerOnlyFile;
 import org.haarbiter.common.settings.SettingsException;
@@ -42,7 +42,7 @@ import org.haarbiter.master.core.observed.FailoverCooldown;
 import org.haarbiter.master.core.observed.MassFailureSettings;
 import org.haarbiter.master.core.observed.QuorumLossPolicy;
 import org.haarbiter.master.core.observed.RebuildLimits;
-import org.haarbiter.master.core.observed.Timeouts;
+import org.haarbiter.master.core.observed.RuleSettings;
 import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
 import org.haarbiter.master.core.state.Policy;
@@ -523,7 +523,7 @@ public record MasterSettings(
     private static DefaultPolicies policies(SettingsSection root, Timing timing, RebuildPolicy rebuild) {
         Policy defaults = policy(root, timing, Policy.LOSSLESS);
         SettingsSection redis = root.section("redis");
-        long minLagMillis = Timeouts.minLagLimitMillis(
+        long minLagMillis = RuleSettings.minLagLimitMillis(
                 timing.leaseMillis(),
                 timing.maxClockDriftPerMille(),
                 timing.heartbeatTimeoutMillis(),
@@ -531,7 +531,7 @@ public record MasterSettings(
         Policy fallback = DefaultPolicies.ASYNCHRONOUS.withMaxLagMillis(
                 Math.max(minLagMillis, DefaultPolicies.ASYNCHRONOUS.maxLagMillis()));
         Policy asynchronous = policy(redis, timing, fallback);
-        String problem = DefaultPolicies.problem(PositionKind.REPLICATION_OFFSET, asynchronous.durability());
+        String problem = DefaultPolicies.problem(ReplicationProtocol.REDIS, asynchronous.durability());
         redis.check(
                 problem == null,
                 "durability",
@@ -562,7 +562,7 @@ public record MasterSettings(
         int transactions = root.intAt("max-lag-transactions", 0, 0, Integer.MAX_VALUE);
         NoSyncReplicaPolicy onNoSyncReplica = root.oneOf("on-no-sync-replica", defaults.onNoSyncReplica());
         String problem = Policy.problem(durability, millis, transactions, Policy.DEFAULT_PRIORITY);
-        long minLagMillis = Timeouts.minLagLimitMillis(
+        long minLagMillis = RuleSettings.minLagLimitMillis(
                 timing.leaseMillis(),
                 timing.maxClockDriftPerMille(),
                 timing.heartbeatTimeoutMillis(),

@@ -31,7 +31,7 @@ import org.haarbiter.master.core.HeartbeatResponder;
 import org.haarbiter.master.core.commands.CommandTable;
 import org.haarbiter.master.core.observed.PeerLivenessReport;
 import org.haarbiter.master.core.observed.PeerLivenessReport.MemberName;
-import org.haarbiter.master.core.observed.Timeouts;
+import org.haarbiter.master.core.observed.RuleSettings;
 import org.haarbiter.master.core.rules.CommandOutcome;
 import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ClusterState;
@@ -157,14 +157,14 @@ public final class MasterLoop implements LogListener, AutoCloseable {
 
     /** Runs nothing before {@link #start}, and decides nothing before {@link #attach}. */
     public MasterLoop(
-            Timeouts timeouts,
+            RuleSettings ruleSettings,
             QuorumTopology masters,
             Intervals intervals,
             StateCodec codec,
             Ticker ticker,
             LongSupplier wallClock,
             Observer observer) {
-        this.arbiter = new Arbiter(timeouts, masters, ticker.nanos());
+        this.arbiter = new Arbiter(ruleSettings, masters, ticker.nanos());
         this.responder = new HeartbeatResponder<>(
                 arbiter,
                 TimeUnit.MILLISECONDS.toNanos(intervals.confirmGapMillis()),

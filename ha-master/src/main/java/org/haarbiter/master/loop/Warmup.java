@@ -26,14 +26,14 @@ import org.haarbiter.common.model.ResourceUsage;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ServerStatus;
 import org.haarbiter.common.model.WatchdogStatus;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.protocol.WireException;
 import org.haarbiter.common.transport.InMemoryLink;
 import org.haarbiter.master.codec.StateCodec;
 import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.HeartbeatResponder;
 import org.haarbiter.master.core.observed.AdoptionMode;
-import org.haarbiter.master.core.observed.Timeouts;
+import org.haarbiter.master.core.observed.RuleSettings;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Invariants;
@@ -50,19 +50,19 @@ public final class Warmup {
     private static final long STEP_NANOS = 1_000_000;
 
     /** Each has its own position parser, and Redis has its own rules. */
-    private static final List<PositionKind> KINDS =
-            List.of(PositionKind.MYSQL_GTID, PositionKind.MARIADB_GTID, PositionKind.REPLICATION_OFFSET);
+    private static final List<ReplicationProtocol> KINDS =
+            List.of(ReplicationProtocol.MYSQL, ReplicationProtocol.MARIADB, ReplicationProtocol.REDIS);
 
     private static final int ROUNDS_PER_SWITCHOVER = 4;
 
     private static final ConfigSnapshot CONFIG = new ConfigSnapshot(
             GROUP, new TreeMap<>(Map.of("app", "0")), new TreeMap<>(Map.of(ConfigSnapshot.DATABASES, "16")));
 
-    private final Timeouts timeouts;
+    private final RuleSettings settings;
     private final StateCodec codec;
     private final Consumer<Group> onChanged;
     private final TreeMap<String, InMemoryLink> links = new TreeMap<>();
-    private PositionKind kind = PositionKind.MYSQL_GTID;
+    private ReplicationProtocol kind = ReplicationProtocol.MYSQL;
     private ClusterState state = ClusterState.empty();
     private long nowNanos;
     private long index;
@@ -78,8 +78,8 @@ public final class Warmup {
      *
      * @param onChanged further code to warm up, which gets the fake group after each entry. It must have no side effects
      */
-    public Warmup(Timeouts timeouts, StateCodec codec, Consumer<Group> onChanged) {
-        this.timeouts = timeouts.withPolicies(timeouts.policies().withAdoption(AdoptionMode.AUTOMATIC));
+    public Warmup(RuleSettings settings, StateCodec codec, Consumer<Group> onChanged) {
+        this.settings = settings.withPolicies(settings.policies().withAdoption(AdoptionMode.AUTOMATIC));
         this.codec = codec;
         this.onChanged = onChanged;
     }
@@ -108,7 +108,7 @@ public final class Warmup {
 
     /** One switch from member a to member b, with a new arbiter. */
     private final class Round {
-        private final Arbiter arbiter = new Arbiter(timeouts, QuorumTopology.SINGLE, nowNanos);
+        private final Arbiter arbiter = new Arbiter(settings, QuorumTopology.SINGLE, nowNanos);
         private final HeartbeatResponder<InMemoryLink> responder = new HeartbeatResponder<>(arbiter, 0, 0);
 
         /** Returns true if the switch completes. */
@@ -128,7 +128,7 @@ public final class Warmup {
             responder.onLeaderStarted(1, nowNanos);
             long step = idleStepNanos();
             for (long waited = 0;
-                    waited <= timeouts.waits().adoptionDelayMillis() * 1_000_000L + 2 * step;
+                    waited <= settings.waits().adoptionDelayMillis() * 1_000_000L + 2 * step;
                     waited += step) {
                 sendHeartbeat("a", 1, ServerState.RUNNING, null, 0, 0, 0);
                 sendHeartbeat("b", 2, ServerState.RUNNING, address(1), 0, 0, 0);
@@ -269,7 +269,7 @@ public final class Warmup {
      * was suspended.
      */
     private long idleStepNanos() {
-        return timeouts.heartbeatTimeoutMillis() * 1_000_000L / 4;
+        return settings.heartbeatTimeoutMillis() * 1_000_000L / 4;
     }
 
     private ReplicaConnections.Connection connection(int memberNumber) {
@@ -278,14 +278,14 @@ public final class Warmup {
     }
 
     private String serverId(int memberNumber) {
-        return (kind == PositionKind.MYSQL_GTID ? "3e11fa47-71ca-11e1-9e33-c80aa942956" : "") + memberNumber;
+        return (kind == ReplicationProtocol.MYSQL ? "3e11fa47-71ca-11e1-9e33-c80aa942956" : "") + memberNumber;
     }
 
     private String position() {
-        if (kind == PositionKind.MYSQL_GTID) {
+        if (kind == ReplicationProtocol.MYSQL) {
             return serverId(1) + ":1-" + transactions;
         }
-        return (kind == PositionKind.MARIADB_GTID ? "0-1-" : "3e11fa47:") + transactions;
+        return (kind == ReplicationProtocol.MARIADB ? "0-1-" : "3e11fa47:") + transactions;
     }
 
     private static HostPort address(int lastOctet) {

@@ -6,7 +6,7 @@ import java.util.SortedMap;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.ServerState;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
@@ -41,7 +41,7 @@ record SentinelGroup(
 
     /** True if this group is visible to Sentinel clients. */
     static boolean isMonitored(Group group) {
-        return group.positionKind() == PositionKind.REPLICATION_OFFSET;
+        return group.protocol() == ReplicationProtocol.REDIS;
     }
 
     /**

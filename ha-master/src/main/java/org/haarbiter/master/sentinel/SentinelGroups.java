@@ -9,7 +9,7 @@ import java.util.TreeMap;
 import java.util.function.BiConsumer;
 import java.util.stream.Stream;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.time.Ticker;
 import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.observed.ReceivedReport;
@@ -110,7 +110,7 @@ public final class SentinelGroups implements SentinelCommandHandler.GroupSource 
         if (evaluate) {
             reportingGroups = arbiter.groups().stream()
                     .filter(name -> arbiter.reportsOf(name).values().stream()
-                            .anyMatch(last -> last.report().positionKind() == PositionKind.REPLICATION_OFFSET))
+                            .anyMatch(last -> last.report().protocol() == ReplicationProtocol.REDIS))
                     .toList();
         }
         List<String> observed = reportingGroups.stream()

@@ -12,7 +12,7 @@ import org.haarbiter.common.api.MastersView;
 import org.haarbiter.common.api.OutageView;
 import org.haarbiter.common.api.ReportView;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Detection;
@@ -52,7 +52,7 @@ class AvailabilityReportTest {
         return new MemberEntries.GroupAdopted(
                         "orders",
                         "mysql",
-                        PositionKind.MYSQL_GTID,
+                        ReplicationProtocol.MYSQL,
                         Policy.LOSSLESS,
                         new MemberEntries.GroupAdopted.InitialPrimary("db-1", "i", 1, "", 0),
                         false,

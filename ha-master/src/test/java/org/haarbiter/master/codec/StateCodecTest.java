@@ -23,7 +23,7 @@ import org.haarbiter.common.model.PreparationTask.Action;
 import org.haarbiter.common.model.Proof;
 import org.haarbiter.common.model.ServerChange.Purpose;
 import org.haarbiter.common.model.TargetRole;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.master.core.state.Change;
 import org.haarbiter.master.core.state.ChangeEntries;
 import org.haarbiter.master.core.state.CheckedEndpoint;
@@ -102,14 +102,14 @@ class StateCodecTest {
                 new TreeSet<>(Set.of(new HostPort("10.0.0.1", 3306), new HostPort("10.0.0.2", 3306)));
         return List.of(
                 new MemberEntries.GroupRegistered(new RegisteredGroup(
-                        "h", "redis", PositionKind.REPLICATION_OFFSET, Policy.AVAILABLE, addresses, "me", "import", 1)),
+                        "h", "redis", ReplicationProtocol.REDIS, Policy.AVAILABLE, addresses, "me", "import", 1)),
                 new MemberEntries.GroupDeleted("h", 0, "me", "by mistake", 1),
                 new MemberEntries.GroupRegistered(new RegisteredGroup(
-                        "g", "mysql", PositionKind.MYSQL_GTID, Policy.LOSSLESS, addresses, "me", "import", 1)),
+                        "g", "mysql", ReplicationProtocol.MYSQL, Policy.LOSSLESS, addresses, "me", "import", 1)),
                 new MemberEntries.GroupAdopted(
                         "g",
                         "mysql",
-                        PositionKind.MYSQL_GTID,
+                        ReplicationProtocol.MYSQL,
                         Policy.LOSSLESS,
                         new MemberEntries.GroupAdopted.InitialPrimary(
                                 "a", "boot/1/2", 1, "3e11fa47-71ca-11e1-9e33-c80aa9429562:1-5", 0),
@@ -344,7 +344,7 @@ class StateCodecTest {
                 new MemberEntries.GroupAdopted(
                         "g",
                         "mysql",
-                        PositionKind.MYSQL_GTID,
+                        ReplicationProtocol.MYSQL,
                         Policy.LOSSLESS,
                         new MemberEntries.GroupAdopted.InitialPrimary("a", "boot/1/2", 0, "", 0),
                         false,
@@ -358,7 +358,7 @@ class StateCodecTest {
                 new MemberEntries.GroupAdopted(
                         "g",
                         "mysql",
-                        PositionKind.MYSQL_GTID,
+                        ReplicationProtocol.MYSQL,
                         Policy.LOSSLESS,
                         new MemberEntries.GroupAdopted.InitialPrimary("b", "boot/3/4", 0, "", 0),
                         false,
@@ -384,7 +384,7 @@ class StateCodecTest {
         entries.add(new MemberEntries.GroupAdopted(
                 "r",
                 "mysql",
-                PositionKind.MYSQL_GTID,
+                ReplicationProtocol.MYSQL,
                 Policy.LOSSLESS,
                 new MemberEntries.GroupAdopted.InitialPrimary("a", "boot/1/2", 0, "", 0),
                 false,

@@ -7,7 +7,7 @@ import org.haarbiter.master.core.observed.FailoverCooldown;
 import org.haarbiter.master.core.observed.HookTimeouts;
 import org.haarbiter.master.core.observed.MassFailureSettings;
 import org.haarbiter.master.core.observed.QuorumLossPolicy;
-import org.haarbiter.master.core.observed.Timeouts;
+import org.haarbiter.master.core.observed.RuleSettings;
 import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.QuorumTopology;
 import org.junit.jupiter.api.Test;
@@ -16,12 +16,12 @@ class ArbiterTest {
     @Test
     void evaluatingEmptyOrUnknownNameCreatesNoGroup() {
         Arbiter arbiter = new Arbiter(
-                new Timeouts(
+                new RuleSettings(
                         200,
                         400,
                         10,
                         100,
-                        new Timeouts.Waits(1000, 1000, 10_000),
+                        new RuleSettings.Waits(1000, 1000, 10_000),
                         DefaultPolicies.of(Policy.LOSSLESS),
                         QuorumLossPolicy.PEER_LEASE,
                         MassFailureSettings.defaults(200),

@@ -16,7 +16,7 @@ import org.haarbiter.master.core.observed.FailoverCooldown;
 import org.haarbiter.master.core.observed.HookTimeouts;
 import org.haarbiter.master.core.observed.MassFailureSettings;
 import org.haarbiter.master.core.observed.QuorumLossPolicy;
-import org.haarbiter.master.core.observed.Timeouts;
+import org.haarbiter.master.core.observed.RuleSettings;
 import org.haarbiter.master.core.rules.CommandOutcome;
 import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.CheckedEndpoint;
@@ -36,12 +36,12 @@ class EndpointVotingTest {
     private static final int HEARTBEAT_TIMEOUT_MILLIS = 200;
 
     private final Arbiter arbiter = new Arbiter(
-            new Timeouts(
+            new RuleSettings(
                     HEARTBEAT_TIMEOUT_MILLIS,
                     400,
                     10,
                     100,
-                    new Timeouts.Waits(1000, 1000, 10_000),
+                    new RuleSettings.Waits(1000, 1000, 10_000),
                     DefaultPolicies.of(Policy.LOSSLESS),
                     QuorumLossPolicy.PEER_LEASE,
                     MassFailureSettings.defaults(200),

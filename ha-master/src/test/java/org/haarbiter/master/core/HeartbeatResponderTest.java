@@ -15,13 +15,13 @@ import org.haarbiter.common.model.ReplicationStatus;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ServerStatus;
 import org.haarbiter.common.model.WatchdogStatus;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.master.core.observed.DefaultPolicies;
 import org.haarbiter.master.core.observed.FailoverCooldown;
 import org.haarbiter.master.core.observed.HookTimeouts;
 import org.haarbiter.master.core.observed.MassFailureSettings;
 import org.haarbiter.master.core.observed.QuorumLossPolicy;
-import org.haarbiter.master.core.observed.Timeouts;
+import org.haarbiter.master.core.observed.RuleSettings;
 import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.QuorumTopology;
 import org.junit.jupiter.api.Test;
@@ -32,12 +32,12 @@ class HeartbeatResponderTest {
     private static final long STEADY_GAP = 50;
 
     private final Arbiter arbiter = new Arbiter(
-            new Timeouts(
+            new RuleSettings(
                     200,
                     400,
                     10,
                     100,
-                    new Timeouts.Waits(1000, 1000, 10_000),
+                    new RuleSettings.Waits(1000, 1000, 10_000),
                     DefaultPolicies.of(Policy.LOSSLESS),
                     QuorumLossPolicy.PEER_LEASE,
                     MassFailureSettings.defaults(200),
@@ -55,7 +55,7 @@ class HeartbeatResponderTest {
     private void sendHeartbeat(String member, long session, String process, long sequence) {
         MemberReport report = new MemberReport(
                 new MemberReport.Identity(
-                        "g", member, "north", "mysql", PositionKind.MYSQL_GTID, new HostPort(member, 3306)),
+                        "g", member, "north", "mysql", ReplicationProtocol.MYSQL, new HostPort(member, 3306)),
                 new ServerStatus(ServerState.RUNNING, "", process, "server-of-" + member, "8.4", false),
                 new ReplicationStatus(null, false, false, "", "", -1, -1),
                 new MemberReport.Epochs(0, 0, 0, 0, 0),

@@ -16,7 +16,7 @@ import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.Proof;
 import org.haarbiter.common.model.ServerChange.Purpose;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.dns.DesiredRecords;
 import org.haarbiter.dns.server.RecordData;
 import org.haarbiter.dns.server.RecordSet;
@@ -69,7 +69,7 @@ class ZoneBuilderTest {
         return commit(new MemberEntries.GroupAdopted(
                 group,
                 "mysql",
-                PositionKind.MYSQL_GTID,
+                ReplicationProtocol.MYSQL,
                 Policy.LOSSLESS,
                 new MemberEntries.GroupAdopted.InitialPrimary("a", "boot/1", 1, GTID_SET, 0),
                 false,

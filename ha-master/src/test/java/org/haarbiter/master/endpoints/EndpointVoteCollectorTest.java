@@ -17,7 +17,7 @@ import org.haarbiter.master.core.observed.FailoverCooldown;
 import org.haarbiter.master.core.observed.HookTimeouts;
 import org.haarbiter.master.core.observed.MassFailureSettings;
 import org.haarbiter.master.core.observed.QuorumLossPolicy;
-import org.haarbiter.master.core.observed.Timeouts;
+import org.haarbiter.master.core.observed.RuleSettings;
 import org.haarbiter.master.core.state.CheckedEndpoint;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.DnsEntries;
@@ -34,12 +34,12 @@ class EndpointVoteCollectorTest {
             new QuorumTopology("m1", new TreeMap<>(Map.of("m1", "", "m2", "", "m3", "")));
 
     private final Arbiter arbiter = new Arbiter(
-            new Timeouts(
+            new RuleSettings(
                     HEARTBEAT_TIMEOUT_MILLIS,
                     400,
                     10,
                     100,
-                    new Timeouts.Waits(1000, 1000, 10_000),
+                    new RuleSettings.Waits(1000, 1000, 10_000),
                     DefaultPolicies.of(Policy.LOSSLESS),
                     QuorumLossPolicy.PEER_LEASE,
                     MassFailureSettings.defaults(HEARTBEAT_TIMEOUT_MILLIS),

@@ -13,7 +13,7 @@ import java.util.function.LongFunction;
 import org.haarbiter.common.model.DataLoss;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Proof;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.polling.Eventually;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Detection;
@@ -69,7 +69,7 @@ class HookRunnerTest {
                         member,
                         new Member(member, "north", address, "id-" + member, true, MembershipStatus.IN_SYNC, null));
             }
-            PositionKind kind = PositionKind.MYSQL_GTID;
+            ReplicationProtocol kind = ReplicationProtocol.MYSQL;
             apply(new MemberEntries.GroupAdopted(
                     name,
                     "mysql",

@@ -9,17 +9,17 @@ import org.haarbiter.master.core.observed.FailoverCooldown;
 import org.haarbiter.master.core.observed.HookTimeouts;
 import org.haarbiter.master.core.observed.MassFailureSettings;
 import org.haarbiter.master.core.observed.QuorumLossPolicy;
-import org.haarbiter.master.core.observed.Timeouts;
+import org.haarbiter.master.core.observed.RuleSettings;
 import org.haarbiter.master.core.state.Policy;
 import org.junit.jupiter.api.Test;
 
 class WarmupTest {
-    static final Timeouts TIMEOUTS = new Timeouts(
+    static final RuleSettings TIMEOUTS = new RuleSettings(
             500,
             1_000,
             10,
             100,
-            new Timeouts.Waits(5_000, 1_000, 10_000),
+            new RuleSettings.Waits(5_000, 1_000, 10_000),
             DefaultPolicies.of(Policy.LOSSLESS),
             QuorumLossPolicy.PEER_LEASE,
             MassFailureSettings.defaults(500),

@@ -9,7 +9,7 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.common.model.ServerState;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.scenario.ScenarioLine;
 import org.haarbiter.master.codec.StateCodec;
 import org.haarbiter.master.core.HeartbeatResponder;
@@ -121,7 +121,7 @@ class CompromisedAgentTest extends TenGroupFixture {
 
     @Test
     void nodeAddressChangesAreRateLimited() {
-        adopt("search", "north", "elasticsearch", PositionKind.STREAM_OFFSETS);
+        adopt("search", "north", "elasticsearch", ReplicationProtocol.STREAM);
         ScenarioAgent attacker = new ScenarioAgent("search", "c/n0");
         agents.put(new MemberName("search", "c"), attacker);
         for (String member : List.of("a", "b", "c")) {

@@ -99,7 +99,7 @@ class EvacuationTest extends TenGroupFixture {
         evacuate(Evacuation.Action.EVACUATE, 1);
         assertThat(runSwitchovers(STEP_MILLIS)).hasSize(1);
         arbiter.onLeaderStopped();
-        arbiter = new Arbiter(timeouts, MASTERS, nanos());
+        arbiter = new Arbiter(settings, MASTERS, nanos());
         arbiter.onApplied(state, nanos());
         arbiter.onLeaderStarted(2, nanos());
         runSwitchovers(15_000);

@@ -186,7 +186,7 @@ class MassFailureTest extends TenGroupFixture {
 
     @Test
     void freshlyStartedMasterCannotConfirmUnreachability() {
-        Arbiter restarted = new Arbiter(timeouts, MASTERS, nanos());
+        Arbiter restarted = new Arbiter(settings, MASTERS, nanos());
         restarted.onApplied(state, nanos());
         TreeSet<MemberName> queried = new TreeSet<>(Set.of(primary(0), primary(1)));
         assertThat(restarted.liveness().livenessReport(queried, nanos()).queried())

@@ -52,7 +52,7 @@ import org.haarbiter.master.core.observed.PeerLivenessReport;
 import org.haarbiter.master.core.observed.PeerLivenessReport.MemberName;
 import org.haarbiter.master.core.observed.QuorumLossPolicy;
 import org.haarbiter.master.core.observed.ReceivedReport;
-import org.haarbiter.master.core.observed.Timeouts;
+import org.haarbiter.master.core.observed.RuleSettings;
 import org.haarbiter.master.core.rules.CommandOutcome;
 import org.haarbiter.master.core.rules.Explanation;
 import org.haarbiter.master.core.rules.Rule;
@@ -105,12 +105,12 @@ final class MasterScenario {
     /** The members whose heartbeats are dropped, by master. */
     private final TreeMap<String, TreeSet<String>> unreachable = new TreeMap<>();
 
-    private Timeouts timeouts = new Timeouts(
+    private RuleSettings settings = new RuleSettings(
             1_500,
             3_000,
             100,
             1_000,
-            new Timeouts.Waits(5_000, 2_000, 10_000),
+            new RuleSettings.Waits(5_000, 2_000, 10_000),
             DefaultPolicies.of(Policy.LOSSLESS),
             QuorumLossPolicy.PEER_LEASE,
             MassFailureSettings.defaults(1_500),
@@ -138,7 +138,7 @@ final class MasterScenario {
     private void execute(ScenarioLine line) {
         if (masters.isEmpty() && !line.verb().equals("config")) {
             for (String name : List.of("m1", "m2", "m3")) {
-                masters.put(name, new Arbiter(timeouts, QuorumTopology.SINGLE, nanos()));
+                masters.put(name, new Arbiter(settings, QuorumTopology.SINGLE, nanos()));
             }
         }
         switch (line.verb()) {
@@ -336,14 +336,14 @@ final class MasterScenario {
         }
         for (String token : line.arguments()) {
             String[] parts = line.pair(token);
-            int heartbeatTimeout = timeouts.heartbeatTimeoutMillis();
-            int lease = timeouts.leaseMillis();
-            int replicaWait = timeouts.replicaWaitMillis();
-            int drain = timeouts.waits().drainTimeoutMillis();
-            DefaultPolicies policies = timeouts.policies();
-            int syncReplicaTimeout = timeouts.waits().syncReplicaTimeoutMillis();
-            FailoverCooldown cooldown = timeouts.cooldown();
-            HookTimeouts hooks = timeouts.hooks();
+            int heartbeatTimeout = settings.heartbeatTimeoutMillis();
+            int lease = settings.leaseMillis();
+            int replicaWait = settings.replicaWaitMillis();
+            int drain = settings.waits().drainTimeoutMillis();
+            DefaultPolicies policies = settings.policies();
+            int syncReplicaTimeout = settings.waits().syncReplicaTimeoutMillis();
+            FailoverCooldown cooldown = settings.cooldown();
+            HookTimeouts hooks = settings.hooks();
             switch (parts[0]) {
                 case "heartbeat-timeout" -> heartbeatTimeout = line.millis(parts[1], "a timeout");
                 case "lease" -> lease = line.millis(parts[1], "a lease");
@@ -396,17 +396,17 @@ final class MasterScenario {
                             + " max-lag, sync-replica-timeout, cooldown, switchover-hook-timeout,"
                             + " failover-hook-timeout, adoption)");
             }
-            timeouts = new Timeouts(
+            settings = new RuleSettings(
                     heartbeatTimeout,
                     lease,
                     100,
                     replicaWait,
-                    new Timeouts.Waits(drain, 2_000, syncReplicaTimeout),
+                    new RuleSettings.Waits(drain, 2_000, syncReplicaTimeout),
                     policies,
                     QuorumLossPolicy.PEER_LEASE,
-                    timeouts.massFailure(),
+                    settings.massFailure(),
                     cooldown,
-                    timeouts.readMaxLagMillis(),
+                    settings.readMaxLagMillis(),
                     hooks);
         }
     }
@@ -757,7 +757,7 @@ final class MasterScenario {
         }
         return new AdminCommand.RegisterGroup(
                 GROUP,
-                new GroupRegistration("mysql", "mysql_gtid", members),
+                new GroupRegistration("mysql", "mysql", members),
                 new PolicyPatch(durability, null, null, null, null, null, null, null, null, null),
                 "ann",
                 "migration");
@@ -988,7 +988,7 @@ final class MasterScenario {
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
-        Arbiter restarted = new Arbiter(timeouts, QuorumTopology.SINGLE, nanos());
+        Arbiter restarted = new Arbiter(settings, QuorumTopology.SINGLE, nanos());
         masters.put(name, restarted);
         return restarted;
     }
@@ -1000,7 +1000,7 @@ final class MasterScenario {
         proposed = null;
         state = backup;
         printedGoals.clear();
-        masters.replaceAll((name, previous) -> new Arbiter(timeouts, QuorumTopology.SINGLE, nanos()));
+        masters.replaceAll((name, previous) -> new Arbiter(settings, QuorumTopology.SINGLE, nanos()));
         masters.values().forEach(master -> master.onApplied(state, nanos()));
     }
 
@@ -1055,7 +1055,7 @@ final class MasterScenario {
         if (node == null) {
             return;
         }
-        if (nanos() - lastReport.arrivedNanos() >= timeouts.heartbeatTimeoutMillis() * 1_000_000L) {
+        if (nanos() - lastReport.arrivedNanos() >= settings.heartbeatTimeoutMillis() * 1_000_000L) {
             print("cluster " + report.member() + ": no elected node reports; nodes: "
                     + String.join("; ", currentLeader.describeNodes(GROUP, report.member(), nanos())));
         } else {

@@ -70,7 +70,7 @@ class RebuildQueueTest extends TenGroupFixture {
 
         // LOG_OUTDATED blocks these groups, because none of their agents reports to the restarted master.
         reachable = name -> !lost.contains(name.group());
-        arbiter = new Arbiter(timeouts, MASTERS, nanos());
+        arbiter = new Arbiter(settings, MASTERS, nanos());
         arbiter.onApplied(state, nanos());
         arbiter.onLeaderStarted(2, nanos());
         advance(5_000);

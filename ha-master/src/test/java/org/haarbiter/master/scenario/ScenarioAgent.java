@@ -32,7 +32,7 @@ import org.haarbiter.common.model.Severity;
 import org.haarbiter.common.model.ShardStatus;
 import org.haarbiter.common.model.VirtualIpStatus;
 import org.haarbiter.common.model.WatchdogStatus;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.scenario.ScenarioLine;
 import org.jspecify.annotations.Nullable;
 
@@ -70,7 +70,7 @@ final class ScenarioAgent {
     private String version = "1";
     private ConfigSnapshot config = ConfigSnapshot.UNKNOWN;
     private String site;
-    private PositionKind kind = PositionKind.MYSQL_GTID;
+    private ReplicationProtocol kind = ReplicationProtocol.MYSQL;
     private boolean writable;
     private @Nullable HostPort source;
     private boolean receiving;
@@ -165,7 +165,7 @@ final class ScenarioAgent {
     static ScenarioAgent ofShard(String group, String name, @Nullable String source, int primaries) {
         ScenarioAgent agent = new ScenarioAgent(group, name);
         agent.primaries = primaries;
-        agent.kind = PositionKind.SHARD_OFFSET;
+        agent.kind = ReplicationProtocol.REDIS_CLUSTER;
         agent.received = "a1:100";
         agent.source = source == null ? null : address(source);
         agent.receiving = source != null;
@@ -175,7 +175,7 @@ final class ScenarioAgent {
 
     /** Makes a Redis Cluster node one with leases, whose shard has this configuration epoch. */
     void useLeases(long shardEpoch, long clusterEpoch) {
-        kind = PositionKind.LEASED_SHARD_OFFSET;
+        kind = ReplicationProtocol.LEASED_REDIS_CLUSTER;
         configEpoch = shardEpoch;
         currentEpoch = clusterEpoch;
     }
@@ -256,12 +256,12 @@ final class ScenarioAgent {
             case "over-maxmemory" -> config = config.with(ConfigSnapshot.OVER_MAX_MEMORY, value);
             case "engine" ->
                 kind = switch (value) {
-                    case "mysql" -> PositionKind.MYSQL_GTID;
-                    case "mariadb" -> PositionKind.MARIADB_GTID;
-                    case "redis" -> PositionKind.REPLICATION_OFFSET;
-                    case "redis-cluster" -> PositionKind.SHARD_OFFSET;
-                    case "redis-cluster-leases" -> PositionKind.LEASED_SHARD_OFFSET;
-                    case "elasticsearch" -> PositionKind.STREAM_OFFSETS;
+                    case "mysql" -> ReplicationProtocol.MYSQL;
+                    case "mariadb" -> ReplicationProtocol.MARIADB;
+                    case "redis" -> ReplicationProtocol.REDIS;
+                    case "redis-cluster" -> ReplicationProtocol.REDIS_CLUSTER;
+                    case "redis-cluster-leases" -> ReplicationProtocol.LEASED_REDIS_CLUSTER;
+                    case "elasticsearch" -> ReplicationProtocol.STREAM;
                     default ->
                         throw line.error(
                                 "engine is '" + value
@@ -465,11 +465,11 @@ final class ScenarioAgent {
                                         member(),
                                         site,
                                         switch (kind) {
-                                            case MYSQL_GTID -> "mysql";
-                                            case MARIADB_GTID -> "mariadb";
-                                            case REPLICATION_OFFSET -> "redis";
-                                            case SHARD_OFFSET, LEASED_SHARD_OFFSET -> "redis-cluster";
-                                            case STREAM_OFFSETS -> "elasticsearch";
+                                            case MYSQL -> "mysql";
+                                            case MARIADB -> "mariadb";
+                                            case REDIS -> "redis";
+                                            case REDIS_CLUSTER, LEASED_REDIS_CLUSTER -> "redis-cluster";
+                                            case STREAM -> "elasticsearch";
                                         },
                                         kind,
                                         address(host)),
@@ -488,7 +488,7 @@ final class ScenarioAgent {
                                                         source == null,
                                                         migrating,
                                                         Math.max(configEpoch, currentEpoch),
-                                                        kind == PositionKind.SHARD_OFFSET)
+                                                        kind == ReplicationProtocol.REDIS_CLUSTER)
                                                 : null),
                                 new ReplicationStatus(
                                         source,
@@ -551,7 +551,7 @@ final class ScenarioAgent {
     }
 
     private String serverId(String member) {
-        boolean hasUuid = kind == PositionKind.MYSQL_GTID && member.matches("db[1-6]");
+        boolean hasUuid = kind == ReplicationProtocol.MYSQL && member.matches("db[1-6]");
         return hasUuid ? GtidShorthand.serverUuid((char) ('a' + member.charAt(2) - '1')) : "server-of-" + member;
     }
 

@@ -9,7 +9,7 @@ import java.util.Objects;
 import java.util.TreeMap;
 import java.util.function.Predicate;
 import org.haarbiter.common.model.Goal;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.observed.DefaultPolicies;
 import org.haarbiter.master.core.observed.FailoverCooldown;
@@ -17,7 +17,7 @@ import org.haarbiter.master.core.observed.HookTimeouts;
 import org.haarbiter.master.core.observed.MassFailureSettings;
 import org.haarbiter.master.core.observed.PeerLivenessReport.MemberName;
 import org.haarbiter.master.core.observed.QuorumLossPolicy;
-import org.haarbiter.master.core.observed.Timeouts;
+import org.haarbiter.master.core.observed.RuleSettings;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.LogEntry;
 import org.haarbiter.master.core.state.Member;
@@ -41,19 +41,19 @@ abstract class TenGroupFixture {
             new QuorumTopology("m1", new TreeMap<>(Map.of("m1", "north", "m2", "north", "m3", "south")));
 
     final TreeMap<MemberName, ScenarioAgent> agents = new TreeMap<>();
-    final Timeouts timeouts = new Timeouts(
+    final RuleSettings settings = new RuleSettings(
             TIMEOUT_MILLIS,
             2_000,
             10,
             300,
-            new Timeouts.Waits(5_000, 1_000, 10_000),
+            new RuleSettings.Waits(5_000, 1_000, 10_000),
             DefaultPolicies.of(Policy.LOSSLESS),
             QuorumLossPolicy.PEER_LEASE,
             MASS_FAILURE,
             FailoverCooldown.NONE,
             10_000,
             HookTimeouts.NONE);
-    Arbiter arbiter = new Arbiter(timeouts, MASTERS, 0);
+    Arbiter arbiter = new Arbiter(settings, MASTERS, 0);
     ClusterState state = ClusterState.empty();
     long index;
     long nowMillis;
@@ -69,10 +69,10 @@ abstract class TenGroupFixture {
     }
 
     void adopt(String group, String site) {
-        adopt(group, site, "mysql", PositionKind.MYSQL_GTID);
+        adopt(group, site, "mysql", ReplicationProtocol.MYSQL);
     }
 
-    void adopt(String group, String site, String engine, PositionKind positionKind) {
+    void adopt(String group, String site, String engine, ReplicationProtocol protocol) {
         String otherSite = site.equals("north") ? "south" : "north";
         TreeMap<String, Member> members = new TreeMap<>();
         for (String name : List.of("a", "b", "c")) {
@@ -93,7 +93,7 @@ abstract class TenGroupFixture {
         apply(new MemberEntries.GroupAdopted(
                 group,
                 engine,
-                positionKind,
+                protocol,
                 Policy.LOSSLESS,
                 new MemberEntries.GroupAdopted.InitialPrimary("a", instance, 1, "", 0),
                 false,

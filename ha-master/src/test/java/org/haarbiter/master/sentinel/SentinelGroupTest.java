@@ -15,7 +15,7 @@ import org.haarbiter.common.model.ReplicationStatus;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ServerStatus;
 import org.haarbiter.common.model.WatchdogStatus;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
@@ -29,7 +29,7 @@ class SentinelGroupTest {
     private void report(String member, @Nullable String source, long nanos) {
         MemberReport report = new MemberReport(
                 new MemberReport.Identity(
-                        "g", member, "north", "redis", PositionKind.REPLICATION_OFFSET, new HostPort(member, 6379)),
+                        "g", member, "north", "redis", ReplicationProtocol.REDIS, new HostPort(member, 6379)),
                 new ServerStatus(ServerState.RUNNING, "", "process", member, "7.0", source == null),
                 new ReplicationStatus(
                         source == null ? null : new HostPort(source, 6379),

@@ -64,7 +64,7 @@ final class ScriptBaseline implements HaSystem, AutoCloseable {
         }
 
         Position position(String text) {
-            return engine.capabilities().positionKind().parse(text);
+            return engine.capabilities().protocol().parse(text);
         }
     }
 
@@ -107,8 +107,7 @@ final class ScriptBaseline implements HaSystem, AutoCloseable {
     /** The number of required acks that an arbiter would use. */
     private int requiredAcks() {
         return Math.min(
-                nodes.size() / 2,
-                node(primary).engine.capabilities().positionKind().maxRequiredAcks());
+                nodes.size() / 2, node(primary).engine.capabilities().protocol().maxRequiredAcks());
     }
 
     private Node node(String name) {

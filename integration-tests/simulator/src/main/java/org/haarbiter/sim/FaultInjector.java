@@ -6,7 +6,7 @@ import java.util.TreeMap;
 import java.util.function.Consumer;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.PolicyPatch;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.master.core.rules.CommandOutcome;
 import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Group;
@@ -48,7 +48,7 @@ final class FaultInjector {
                 if (!breaksApplier) {
                     world.count("fault-local-transaction");
                     server.writeErrantTransaction();
-                } else if (server.isReplicating() && group.kind != PositionKind.REPLICATION_OFFSET) {
+                } else if (server.isReplicating() && group.kind != ReplicationProtocol.REDIS) {
                     world.count("fault-applier-error");
                     world.eventQueue.log("the applier of " + server.name + " stops permanently with an error");
                     server.brokenApplier = true;

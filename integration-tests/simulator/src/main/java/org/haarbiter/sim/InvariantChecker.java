@@ -12,7 +12,7 @@ import java.util.TreeSet;
 import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.Proof;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Durability;
@@ -484,7 +484,7 @@ final class InvariantChecker {
                 .map(Map.Entry::getValue)
                 .filter(entry -> entry.switchStartNanos != Long.MAX_VALUE && entry.switchStartNanos > cutoff)
                 .count();
-        if (limited && others >= world.timeouts.massFailure().maxConcurrent()) {
+        if (limited && others >= world.ruleSettings.massFailure().maxConcurrent()) {
             throw violation(
                     "11 concurrent switches are limited",
                     "group " + started.group() + " starts a switch while " + others + " others are in progress");
@@ -508,15 +508,15 @@ final class InvariantChecker {
             }
         }
         int threshold = Math.max(
-                world.timeouts.massFailure().minGroups(),
-                (adopted * world.timeouts.massFailure().minPercent() + 99) / 100);
+                world.ruleSettings.massFailure().minGroups(),
+                (adopted * world.ruleSettings.massFailure().minPercent() + 99) / 100);
         Group target = leader.arbiter().state().group(group);
         if (reportAges.size() < threshold || target == null) {
             return;
         }
         reportAges.sort(Comparator.reverseOrder());
         long suspectedNanos = reportAges.get(threshold - 1) - HEARTBEAT_TIMEOUT_NANOS;
-        if (suspectedNanos > (world.timeouts.massFailure().confirmTimeoutMillis() - 500) * 1_000_000L) {
+        if (suspectedNanos > (world.ruleSettings.massFailure().confirmTimeoutMillis() - 500) * 1_000_000L) {
             return;
         }
         world.count("mass-failure-confirmed");
@@ -690,7 +690,7 @@ final class InvariantChecker {
         boolean comparedAll = history.comparedAll;
         history.comparedAll = false;
         if (history.ackedWrites.removeIf(
-                t -> (group.kind == PositionKind.MARIADB_GTID || (comparedAll && history.erased.contains(t)))
+                t -> (group.kind == ReplicationProtocol.MARIADB || (comparedAll && history.erased.contains(t)))
                         && group.servers.stream().noneMatch(other -> other.contains(t)))) {
             world.count("acked-write-on-no-server");
         }
@@ -834,7 +834,7 @@ final class InvariantChecker {
         }
         for (SimServer server : group.servers) {
             if (group.isLossless()
-                    && (group.kind == PositionKind.MYSQL_GTID || replicasHaveFullHistory(group))
+                    && (group.kind == ReplicationProtocol.MYSQL || replicasHaveFullHistory(group))
                     && server.isResponsive()
                     && !server.rebuilding
                     && !server.brokenApplier
@@ -874,7 +874,7 @@ final class InvariantChecker {
 
     private boolean replicasHaveFullHistory(SimGroup group) {
         Group committed = latestState().group(group.name);
-        return group.kind == PositionKind.MARIADB_GTID
+        return group.kind == ReplicationProtocol.MARIADB
                 && committed != null
                 && committed.requiredAcks() > 0
                 && committed.replicas().size() == group.servers.size() - 1

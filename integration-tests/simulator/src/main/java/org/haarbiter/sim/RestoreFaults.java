@@ -6,7 +6,7 @@ import org.haarbiter.agent.core.Step;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.common.model.MemberReport;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
@@ -157,7 +157,7 @@ final class RestoreFaults {
      * restarts the replica with {@code relay_log_recovery} before it has applied them.
      */
     private void dropRelayLog(SimServer replica, SimServer primary) {
-        if (replica.group.kind != PositionKind.MYSQL_GTID) {
+        if (replica.group.kind != ReplicationProtocol.MYSQL) {
             return;
         }
         world.count("fault-relay-log-of-sole-holder");

@@ -23,7 +23,7 @@ import org.haarbiter.common.model.PeerLeaseResponse;
 import org.haarbiter.common.model.PreparationStatus;
 import org.haarbiter.common.model.PreparationTask;
 import org.haarbiter.common.model.ServerState;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -201,8 +201,8 @@ final class SimAgent extends SimAgentProcess {
     }
 
     private EngineCapabilities capabilities() {
-        PositionKind kind = server.group.kind;
-        return new EngineCapabilities(kind.toString(), kind, kind == PositionKind.MYSQL_GTID);
+        ReplicationProtocol kind = server.group.kind;
+        return new EngineCapabilities(kind.toString(), kind, kind == ReplicationProtocol.MYSQL);
     }
 
     void stop(String reason) {

@@ -15,7 +15,7 @@ import org.haarbiter.common.model.PeerLeaseRequest;
 import org.haarbiter.common.model.PeerLeaseResponse;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.TargetRole;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.jspecify.annotations.Nullable;
 
 /** Runs the production {@link AgentCore} for a {@link SimClusterNode} with leases. Each step does what {@code RedisClusterEngine} does. */
@@ -47,7 +47,7 @@ final class SimClusterAgent extends SimAgentProcess {
         markStarted();
         core = new AgentCore(
                 identity,
-                new EngineCapabilities("redis-cluster", PositionKind.LEASED_SHARD_OFFSET, true),
+                new EngineCapabilities("redis-cluster", ReplicationProtocol.LEASED_REDIS_CLUSTER, true),
                 SimAgent.TIMEOUTS,
                 random.next(),
                 storedStamp,

@@ -3,7 +3,7 @@ package org.haarbiter.sim;
 import java.util.ArrayList;
 import java.util.List;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Policy;
@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
 /** A simulated group: its servers, its agents and its initial policy. */
 final class SimGroup {
     final String name;
-    final PositionKind kind;
+    final ReplicationProtocol kind;
     final Policy policy;
     final World world;
     final List<SimServer> servers = new ArrayList<>();
@@ -23,7 +23,7 @@ final class SimGroup {
     /** The time of the operator's last promote command. */
     long lastPromoteNanos;
 
-    SimGroup(String name, PositionKind kind, Policy policy, int size, World world) {
+    SimGroup(String name, ReplicationProtocol kind, Policy policy, int size, World world) {
         this.name = name;
         this.kind = kind;
         this.policy = policy;

@@ -107,7 +107,7 @@ final class SimMaster extends SimProcess {
         this.world = world;
         this.network = world.network;
         this.random = random;
-        this.arbiter = new Arbiter(world.timeouts, masters, 0);
+        this.arbiter = new Arbiter(world.ruleSettings, masters, 0);
         this.responder = newResponder(arbiter);
     }
 
@@ -129,7 +129,7 @@ final class SimMaster extends SimProcess {
 
     void start() {
         markStarted();
-        arbiter = new Arbiter(world.timeouts, masters, clock());
+        arbiter = new Arbiter(world.ruleSettings, masters, clock());
         responder = newResponder(arbiter);
         pendingRequests.clear();
         lastSeenNanos.clear();
@@ -147,7 +147,7 @@ final class SimMaster extends SimProcess {
             endpoints.onMasterStarted(this);
             endpointVotes = new EndpointVoteCollector(
                     masters,
-                    world.timeouts.heartbeatTimeoutMillis(),
+                    world.ruleSettings.heartbeatTimeoutMillis(),
                     () -> CompletableFuture.completedFuture(endpoints.report(this)),
                     other -> requestEndpointReport(endpoints, other),
                     action -> action.accept(arbiter));

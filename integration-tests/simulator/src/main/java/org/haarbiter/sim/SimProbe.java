@@ -11,7 +11,7 @@ import org.haarbiter.common.model.AckStatus;
 import org.haarbiter.common.model.DataValidity;
 import org.haarbiter.common.model.ReplicationStatus;
 import org.haarbiter.common.model.ServerState;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.sim.ProbeFaults.Fault;
 import org.haarbiter.sim.ProbeFaults.Kind;
 import org.jspecify.annotations.Nullable;
@@ -275,7 +275,7 @@ final class SimProbe implements ServerProbe<WatchedProcess> {
     }
 
     private boolean isRedis() {
-        return server.group.kind == PositionKind.REPLICATION_OFFSET;
+        return server.group.kind == ReplicationProtocol.REDIS;
     }
 
     @Override

@@ -25,7 +25,7 @@ import org.haarbiter.common.model.ReplicationStatus;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ServerStatus;
 import org.haarbiter.common.model.position.Position;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -225,11 +225,11 @@ final class SimServer extends SimProcess {
         this.number = number;
         this.network = network;
         this.random = random;
-        this.relayLogRecovery = group.kind == PositionKind.MYSQL_GTID
+        this.relayLogRecovery = group.kind == ReplicationProtocol.MYSQL
                 && random.split("relay_log_recovery").percent(20);
         this.address = new HostPort(name, 3306);
         // The masters match this ID with the origins in a position, to tell errant transactions from acknowledged ones.
-        this.serverId = group.kind == PositionKind.MARIADB_GTID ? Integer.toString(number) : group.uuids[number];
+        this.serverId = group.kind == ReplicationProtocol.MARIADB ? Integer.toString(number) : group.uuids[number];
         this.stored = newBitSets(servers);
         this.visible = newBitSets(servers);
         this.everReceived = newBitSets(servers);
@@ -246,11 +246,11 @@ final class SimServer extends SimProcess {
     }
 
     private boolean isMysql() {
-        return group.kind == PositionKind.MYSQL_GTID;
+        return group.kind == ReplicationProtocol.MYSQL;
     }
 
     private boolean isRedis() {
-        return group.kind == PositionKind.REPLICATION_OFFSET;
+        return group.kind == ReplicationProtocol.REDIS;
     }
 
     private static int origin(long transaction) {
@@ -904,7 +904,7 @@ final class SimServer extends SimProcess {
 
     /** For MariaDB: a client sends KILL QUERY to the session that waits for an ack, which completes the waiting commits. */
     void cancelCommits() {
-        if (group.kind != PositionKind.MARIADB_GTID || !isResponsive() || !writable || pendingCommits.isEmpty()) {
+        if (group.kind != ReplicationProtocol.MARIADB || !isResponsive() || !writable || pendingCommits.isEmpty()) {
             return;
         }
         group.world.eventQueue.log("a client cancels a commit on " + name);
@@ -1165,7 +1165,7 @@ final class SimServer extends SimProcess {
      * until it replicates again, so after that a new agent cannot tell what the server lost.
      */
     void onAgentStarted() {
-        if (group.kind == PositionKind.MARIADB_GTID && replicatedSinceStart) {
+        if (group.kind == ReplicationProtocol.MARIADB && replicatedSinceStart) {
             lostMillis = -1;
         }
     }

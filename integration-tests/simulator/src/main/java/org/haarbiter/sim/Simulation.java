@@ -6,7 +6,7 @@ import java.util.TreeMap;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.haarbiter.common.api.AdminCommand;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.master.core.observed.QuorumLossPolicy;
 import org.haarbiter.master.core.rules.CommandOutcome;
 import org.haarbiter.master.core.rules.Rule;
@@ -93,7 +93,7 @@ public final class Simulation {
             World.Config config = new World.Config(
                     3,
                     0,
-                    PositionKind.LEASED_SHARD_OFFSET,
+                    ReplicationProtocol.LEASED_REDIS_CLUSTER,
                     Policy.AVAILABLE,
                     true,
                     -1,
@@ -124,8 +124,8 @@ public final class Simulation {
                         random.percent(85) ? 3 : 5,
                         members,
                         redis
-                                ? PositionKind.REPLICATION_OFFSET
-                                : mysql ? PositionKind.MYSQL_GTID : PositionKind.MARIADB_GTID,
+                                ? ReplicationProtocol.REDIS
+                                : mysql ? ReplicationProtocol.MYSQL : ReplicationProtocol.MARIADB,
                         policy,
                         // A group that is not lossless needs a watchdog: nothing else stops writes when the agent is
                         // down.

@@ -11,13 +11,13 @@ import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.common.model.HeartbeatResponse;
 import org.haarbiter.common.model.PeerLeaseRequest;
 import org.haarbiter.common.model.PeerLeaseResponse;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.master.core.observed.DefaultPolicies;
 import org.haarbiter.master.core.observed.FailoverCooldown;
 import org.haarbiter.master.core.observed.HookTimeouts;
 import org.haarbiter.master.core.observed.MassFailureSettings;
 import org.haarbiter.master.core.observed.QuorumLossPolicy;
-import org.haarbiter.master.core.observed.Timeouts;
+import org.haarbiter.master.core.observed.RuleSettings;
 import org.haarbiter.master.core.rules.CommandOutcome;
 import org.haarbiter.master.core.rules.Explanation;
 import org.haarbiter.master.core.rules.Rule;
@@ -49,7 +49,7 @@ final class World {
     record Config(
             int masters,
             int members,
-            PositionKind kind,
+            ReplicationProtocol kind,
             Policy policy,
             boolean hasWatchdog,
             int initialAcks,
@@ -61,7 +61,7 @@ final class World {
     final EventQueue eventQueue;
     final SeededRandom random;
     final SimNetwork network;
-    final Timeouts timeouts;
+    final RuleSettings ruleSettings;
     final InvariantChecker invariants;
     final SimDns dns;
     final @Nullable SimEndpoints endpoints;
@@ -95,12 +95,12 @@ final class World {
         this.eventQueue = new EventQueue(keepTrace);
         this.network = new SimNetwork(eventQueue, random.split("network"));
         boolean multiGroup = config.groups() > 1 && !isLarge();
-        this.timeouts = new Timeouts(
+        this.ruleSettings = new RuleSettings(
                 500,
                 1_000,
                 10,
                 100,
-                new Timeouts.Waits(5_000, 1_000, 1_500),
+                new RuleSettings.Waits(5_000, 1_000, 1_500),
                 DefaultPolicies.of(config.policy()),
                 config.onQuorumLoss(),
                 multiGroup

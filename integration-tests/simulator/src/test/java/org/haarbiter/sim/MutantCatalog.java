@@ -300,7 +300,7 @@ final class MutantCatalog {
             mutant(
                     "the limit on concurrent failovers is ignored",
                     master("observed/SwitchLimiter"),
-                    "if (total >= timeouts.massFailure().maxConcurrent()) {",
+                    "if (total >= settings.massFailure().maxConcurrent()) {",
                     "if (total < 0) {",
                     12_000),
             mutant(
@@ -337,13 +337,13 @@ final class MutantCatalog {
                     "a new leader does not wait for the previous leader's leases to expire",
                     master("observed/GroupSnapshot"),
                     "grantedNanos == null ? leadership.leaderSinceNanos() : Math.max(grantedNanos, leadership.leaderSinceNanos())",
-                    "grantedNanos == null ? leadership.leaderSinceNanos() - timeouts.leaseWaitNanos() : grantedNanos",
+                    "grantedNanos == null ? leadership.leaderSinceNanos() - settings.leaseWaitNanos() : grantedNanos",
                     12_000),
             mutant(
                     "the leader waits only half a lease period",
-                    master("observed/Timeouts"),
-                    "return nanos(leaseMillis) * (1_000 + maxClockDriftPerMille) / 1_000;",
-                    "return nanos(leaseMillis) / 2;",
+                    master("observed/RuleSettings"),
+                    "return Nanos.ofMillis(leaseMillis) * (1_000 + maxClockDriftPerMille) / 1_000;",
+                    "return Nanos.ofMillis(leaseMillis) / 2;",
                     12_000),
             mutant(
                     "the agent accepts stale goals",
@@ -523,14 +523,14 @@ final class MutantCatalog {
             mutant(
                     "with accepted data loss, the leader does not wait for a slow primary to be fenced",
                     master("observed/GroupSnapshot"),
-                    "return timestamps.semiSyncUntilNanos() == Long.MIN_VALUE",
-                    "return timeouts != null",
+                    "return observations.semiSyncUntilNanos() == Long.MIN_VALUE",
+                    "return settings != null",
                     12_000),
             new Mutant(
                     "a primary that requires no acks gets the fencing grace period",
                     agent("FencingPolicy"),
                     List.of(
-                            "goal.requiredAcks() > 0 && capabilities.positionKind().maxRequiredAcks() > 0;",
+                            "goal.requiredAcks() > 0 && capabilities.protocol().maxRequiredAcks() > 0;",
                             "goal.leaseMillis() > 0;",
                             "return fenceGraceNanos > 0 && (!writable || requiredAcks > 0);",
                             "return fenceGraceNanos > 0 && (!writable || requiredAcks >= 0);"),
@@ -539,7 +539,7 @@ final class MutantCatalog {
             mutant(
                     "the leader relies on acks that it has already told the primary not to require",
                     master("rules/SemiSyncRules"),
-                    "snapshot.timestamps().acksLoweredNanos() + 1,",
+                    "snapshot.observations().acksLoweredNanos() + 1,",
                     "0,",
                     30_000),
             mutant(

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.haarbiter.sim.WithoutMastersTest.run;
 
 import org.haarbiter.common.api.AdminCommand;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.master.core.observed.QuorumLossPolicy;
 import org.haarbiter.master.core.rules.TransitionEffects;
 import org.haarbiter.master.core.state.Durability;
@@ -18,8 +18,8 @@ class ReleaseTest {
     private static final long SECOND = 1_000 * MILLISECOND;
 
     @ParameterizedTest
-    @CsvSource({"MYSQL_GTID, LOSSLESS, 3", "MYSQL_GTID, AVAILABLE, 3", "MARIADB_GTID, LOSSLESS, 2"})
-    void endsWithOneWriter(PositionKind kind, Durability durability, int members) {
+    @CsvSource({"MYSQL, LOSSLESS, 3", "MYSQL, AVAILABLE, 3", "MARIADB, LOSSLESS, 2"})
+    void endsWithOneWriter(ReplicationProtocol kind, Durability durability, int members) {
         for (int seed = 1; seed <= 24; seed++) {
             SeededRandom random = new SeededRandom(seed).split("release");
             World world = WithoutMastersTest.startWorld(seed, kind, durability, members, QuorumLossPolicy.PEER_LEASE);

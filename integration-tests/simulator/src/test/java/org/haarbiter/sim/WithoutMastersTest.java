@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.Map;
 import java.util.Objects;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.master.core.observed.QuorumLossPolicy;
 import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Group;
@@ -21,13 +21,8 @@ class WithoutMastersTest {
     private static final long MAX_WRITE_GAP_NANOS = SECOND / 2;
 
     @ParameterizedTest
-    @CsvSource({
-        "MYSQL_GTID, LOSSLESS, 3",
-        "MYSQL_GTID, AVAILABLE, 4",
-        "MARIADB_GTID, LOSSLESS, 4",
-        "MARIADB_GTID, AVAILABLE, 2"
-    })
-    void writesContinueUnderPeerLease(PositionKind kind, Durability durability, int members) {
+    @CsvSource({"MYSQL, LOSSLESS, 3", "MYSQL, AVAILABLE, 4", "MARIADB, LOSSLESS, 4", "MARIADB, AVAILABLE, 2"})
+    void writesContinueUnderPeerLease(ReplicationProtocol kind, Durability durability, int members) {
         for (int seed = 1; seed <= 20; seed++) {
             World world = startWorld(seed, kind, durability, members, QuorumLossPolicy.PEER_LEASE);
             SimGroup group = world.groups.get(0);
@@ -54,7 +49,7 @@ class WithoutMastersTest {
     @CsvSource({"PEER_LEASE", "FENCE"})
     void primaryIsFencedIfPeerIsUnreachableOrPolicyIsFence(QuorumLossPolicy policy) {
         for (int seed = 1; seed <= 20; seed++) {
-            World world = startWorld(seed, PositionKind.MYSQL_GTID, Durability.AVAILABLE, 3, policy);
+            World world = startWorld(seed, ReplicationProtocol.MYSQL, Durability.AVAILABLE, 3, policy);
             SimGroup group = world.groups.get(0);
             settle(world, group, policy == QuorumLossPolicy.PEER_LEASE);
             SimServer primary = primary(world, group);
@@ -74,7 +69,7 @@ class WithoutMastersTest {
     }
 
     static World startWorld(
-            int seed, PositionKind kind, Durability durability, int members, QuorumLossPolicy onQuorumLoss) {
+            int seed, ReplicationProtocol kind, Durability durability, int members, QuorumLossPolicy onQuorumLoss) {
         World world = new World(
                 new World.Config(
                         3,

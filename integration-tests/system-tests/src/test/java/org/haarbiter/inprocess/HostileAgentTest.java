@@ -16,7 +16,7 @@ import org.haarbiter.common.protocol.HostPortMessage;
 import org.haarbiter.common.protocol.LinkFrame;
 import org.haarbiter.common.protocol.MemberReportMessage;
 import org.haarbiter.common.protocol.NodeAddressMessage;
-import org.haarbiter.common.protocol.PositionKindMessage;
+import org.haarbiter.common.protocol.ProtocolMessage;
 import org.haarbiter.common.protocol.ServerStateMessage;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -52,17 +52,12 @@ class HostileAgentTest {
 
     private static void sendMaliciousReports(HostPort port) {
         // A position of another engine, which cannot be compared with the group's.
-        send(
-                port,
-                report().setPositionKind(PositionKindMessage.POSITION_MARIADB_GTID)
-                        .setReceived("0-1-5"),
-                1);
+        send(port, report().setProtocol(ProtocolMessage.PROTOCOL_MARIADB).setReceived("0-1-5"), 1);
         // As many new nodes as fit into a frame, each with a long position.
         send(port, oversizedReport(), 3);
         send(
                 port,
-                report().setPositionKind(PositionKindMessage.POSITION_REPLICATION_OFFSET)
-                        .setReceived("a1:1,".repeat(30_000) + "a1:1"),
+                report().setProtocol(ProtocolMessage.PROTOCOL_REDIS).setReceived("a1:1,".repeat(30_000) + "a1:1"),
                 3);
         send(port, report().setReceived(" ".repeat(190_000)).setApplied(" ".repeat(190_000)), BURST_SIZE);
     }
@@ -72,7 +67,7 @@ class HostileAgentTest {
                 .setGroup(MemoryArbiter.GROUP)
                 .setMember("attacker")
                 .setEngine("memory")
-                .setPositionKind(PositionKindMessage.POSITION_MYSQL_GTID)
+                .setProtocol(ProtocolMessage.PROTOCOL_MYSQL)
                 .setAddress(HostPortMessage.newBuilder().setHost("127.0.0.1").setPort(3_306))
                 .setState(ServerStateMessage.STATE_RUNNING)
                 .setReceiving(true)

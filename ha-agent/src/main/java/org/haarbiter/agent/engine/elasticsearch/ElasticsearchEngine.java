@@ -21,7 +21,7 @@ import org.haarbiter.common.http.HttpClientException;
 import org.haarbiter.common.http.JsonHttpClient;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.ResourceUsage;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ElasticsearchEngine implements Engine {
     private static final EngineCapabilities CAPABILITIES =
-            new EngineCapabilities("elasticsearch", PositionKind.STREAM_OFFSETS, true);
+            new EngineCapabilities("elasticsearch", ReplicationProtocol.STREAM, true);
 
     private final ConnectionReset connectionReset;
     private final ExitHandler exitHandler;

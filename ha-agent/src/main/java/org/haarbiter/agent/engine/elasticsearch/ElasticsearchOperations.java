@@ -20,7 +20,7 @@ import org.haarbiter.agent.process.ExitHandler;
 import org.haarbiter.common.http.HttpClientException;
 import org.haarbiter.common.http.JsonHttpClient;
 import org.haarbiter.common.model.position.Position;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -433,16 +433,16 @@ final class ElasticsearchOperations {
     }
 
     private void awaitApplied(String targetPosition, long deadline) throws EngineException, HttpClientException {
-        Position target = PositionKind.STREAM_OFFSETS.parse(targetPosition);
+        Position target = ReplicationProtocol.STREAM.parse(targetPosition);
         Observation last = probe.monitor().last();
         if (last != null
-                && target.minus(PositionKind.STREAM_OFFSETS.parse(last.applied()))
+                && target.minus(ReplicationProtocol.STREAM.parse(last.applied()))
                         .isEmpty()) {
             return;
         }
         String applied = readApplied(deadline);
         while (true) {
-            Position missing = target.minus(PositionKind.STREAM_OFFSETS.parse(applied));
+            Position missing = target.minus(ReplicationProtocol.STREAM.parse(applied));
             if (missing.isEmpty()) {
                 return;
             }

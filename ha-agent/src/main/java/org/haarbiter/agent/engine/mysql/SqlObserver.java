@@ -39,7 +39,7 @@ import org.haarbiter.common.model.ReplicationStatus;
 import org.haarbiter.common.model.ResourceUsage;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ServerStatus;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -378,7 +378,7 @@ final class SqlObserver implements AutoCloseable {
     boolean hasApplied(String target) {
         Observation observation = monitor.last();
         ServerProcess server = monitor.server();
-        PositionKind kind = local.dialect().capabilities().positionKind();
+        ReplicationProtocol kind = local.dialect().capabilities().protocol();
         return observation != null
                 && server != null
                 && observation.instance().equals(server.instance())

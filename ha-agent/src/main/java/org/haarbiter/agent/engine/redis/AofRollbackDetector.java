@@ -15,7 +15,7 @@ import java.util.regex.Pattern;
 import org.haarbiter.agent.engine.disk.DurableFiles;
 import org.haarbiter.common.model.PriorPosition;
 import org.haarbiter.common.model.position.Position;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -264,7 +264,7 @@ final class AofRollbackDetector {
     }
 
     private static Position parse(String position) {
-        return PositionKind.REPLICATION_OFFSET.parse(position);
+        return ReplicationProtocol.REDIS.parse(position);
     }
 
     private static @Nullable Progress read(Path file) {

@@ -20,7 +20,7 @@ import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.ErrantTransactions;
 import org.haarbiter.agent.engine.disk.DurableFiles;
 import org.haarbiter.common.model.position.Position;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -54,7 +54,7 @@ final class RdbExporter {
             throw new EngineException(
                     OPERATION + ": the server still replicates from " + info.source() + " (must be sealed)");
         }
-        PositionKind kind = PositionKind.REPLICATION_OFFSET;
+        ReplicationProtocol kind = ReplicationProtocol.REDIS;
         Position errantTransactions = kind.parse(info.position()).minus(kind.parse(primaryPosition));
         if (errantTransactions.isEmpty()) {
             return null;

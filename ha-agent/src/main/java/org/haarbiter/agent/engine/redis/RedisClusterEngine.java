@@ -26,7 +26,7 @@ import org.haarbiter.agent.process.ExitHandler;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.ShardStatus;
 import org.haarbiter.common.model.TargetRole;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.os.DaemonThreads;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -91,7 +91,9 @@ public final class RedisClusterEngine implements Engine {
         this.leases = leases;
         // The masters' rules for a shard do not use the completeness of a member's history.
         this.capabilities = new EngineCapabilities(
-                "redis-cluster", leases ? PositionKind.LEASED_SHARD_OFFSET : PositionKind.SHARD_OFFSET, true);
+                "redis-cluster",
+                leases ? ReplicationProtocol.LEASED_REDIS_CLUSTER : ReplicationProtocol.REDIS_CLUSTER,
+                true);
         this.connections = new RedisConnections(settings);
         this.commandConnection = new ReconnectingRedisConnection(connections);
         this.fenceConnection = new ReconnectingRedisConnection(connections);

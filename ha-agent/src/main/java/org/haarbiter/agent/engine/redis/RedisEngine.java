@@ -29,7 +29,7 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ResourceUsage;
 import org.haarbiter.common.model.ServerState;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -46,7 +46,7 @@ public final class RedisEngine implements Engine {
      * second.
      */
     private static final EngineCapabilities CAPABILITIES =
-            new EngineCapabilities("redis", PositionKind.REPLICATION_OFFSET, false);
+            new EngineCapabilities("redis", ReplicationProtocol.REDIS, false);
 
     private final RedisSettings settings;
     private final RedisConnections connections;

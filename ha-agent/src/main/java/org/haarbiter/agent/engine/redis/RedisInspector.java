@@ -23,7 +23,7 @@ import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerChange;
 import org.haarbiter.common.model.ServerVersion;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.model.text.TextSanitizer;
 import org.haarbiter.common.settings.Credentials;
 import org.jspecify.annotations.Nullable;
@@ -64,7 +64,7 @@ public record RedisInspector(Credentials account, @Nullable SSLContext tls, Dura
                     "redis",
                     info.instance().version(),
                     !info.rejectsWrites(),
-                    PositionKind.REPLICATION_OFFSET.parse(info.position()),
+                    ReplicationProtocol.REDIS.parse(info.position()),
                     source == null
                             ? null
                             : new TopologyNode.Source(

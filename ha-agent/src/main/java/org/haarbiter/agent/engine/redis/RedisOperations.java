@@ -17,7 +17,7 @@ import org.haarbiter.agent.process.ConnectionReset;
 import org.haarbiter.agent.process.ExitHandler;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.position.Position;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.settings.Credentials;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -374,7 +374,7 @@ final class RedisOperations {
     }
 
     private Snapshot awaitPosition(String operation, String targetPosition, long deadline) throws EngineException {
-        PositionKind kind = PositionKind.REPLICATION_OFFSET;
+        ReplicationProtocol kind = ReplicationProtocol.REDIS;
         Position target = kind.parse(targetPosition);
         while (true) {
             Snapshot snapshot = readSnapshot(operation, deadline);

@@ -29,7 +29,7 @@ import org.haarbiter.common.model.ReplicationStatus;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ServerStatus;
 import org.haarbiter.common.model.position.MysqlGtidSet;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.jspecify.annotations.Nullable;
 
 /** The engine SPI over a {@link MemoryServer}. */
@@ -48,7 +48,7 @@ public final class MemoryEngine implements Engine {
 
     @Override
     public EngineCapabilities capabilities() {
-        return new EngineCapabilities("memory", PositionKind.MYSQL_GTID, true);
+        return new EngineCapabilities("memory", ReplicationProtocol.MYSQL, true);
     }
 
     @Override
@@ -170,7 +170,7 @@ public final class MemoryEngine implements Engine {
     @Override
     public void promote(PromoteRequest request, BooleanSupplier leaseValid, Duration timeout) throws EngineException {
         requireRunning();
-        MysqlGtidSet target = (MysqlGtidSet) PositionKind.MYSQL_GTID.parse(request.targetPosition());
+        MysqlGtidSet target = (MysqlGtidSet) ReplicationProtocol.MYSQL.parse(request.targetPosition());
         fleet.lock.lock();
         try {
             if (!fleet.await(() -> server.executed().covers(target), timeout.toMillis())) {
@@ -226,7 +226,7 @@ public final class MemoryEngine implements Engine {
     public @Nullable ErrantTransactions exportErrantTransactions(
             String primaryPosition, Path directory, Duration timeout) throws EngineException {
         requireRunning();
-        MysqlGtidSet primary = (MysqlGtidSet) PositionKind.MYSQL_GTID.parse(primaryPosition);
+        MysqlGtidSet primary = (MysqlGtidSet) ReplicationProtocol.MYSQL.parse(primaryPosition);
         List<MemoryServer.Transaction> errantTransactions = new ArrayList<>();
         MysqlGtidSet positions;
         fleet.lock.lock();
@@ -237,7 +237,7 @@ public final class MemoryEngine implements Engine {
             }
             positions = server.executed().minus(primary);
             for (MemoryServer.Transaction transaction : server.history()) {
-                if (positions.covers(PositionKind.MYSQL_GTID.parse(transaction.gtid()))) {
+                if (positions.covers(ReplicationProtocol.MYSQL.parse(transaction.gtid()))) {
                     errantTransactions.add(transaction);
                 }
             }

@@ -6,7 +6,7 @@ import org.haarbiter.agent.engine.ExitListener;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.position.MysqlGtidSet;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.jspecify.annotations.Nullable;
 
 /** One server of a {@link MemoryFleet}. The public methods are for tests; an agent uses {@link MemoryEngine}. */
@@ -20,7 +20,7 @@ public final class MemoryServer {
     private final String uuid;
     private final List<Transaction> history = new ArrayList<>();
     private final List<ExitListener> exitListeners = new ArrayList<>();
-    private MysqlGtidSet executed = (MysqlGtidSet) PositionKind.MYSQL_GTID.parse("");
+    private MysqlGtidSet executed = (MysqlGtidSet) ReplicationProtocol.MYSQL.parse("");
     private final MemoryPreparer preparer = new MemoryPreparer(this);
     private long lastSequence;
     private int startCount = 1;
@@ -227,7 +227,7 @@ public final class MemoryServer {
 
     private void commit(Transaction transaction) {
         history.add(transaction);
-        executed = executed.union((MysqlGtidSet) PositionKind.MYSQL_GTID.parse(transaction.gtid()));
+        executed = executed.union((MysqlGtidSet) ReplicationProtocol.MYSQL.parse(transaction.gtid()));
     }
 
     void locked(Runnable change) {

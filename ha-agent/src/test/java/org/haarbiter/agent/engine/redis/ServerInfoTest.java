@@ -9,7 +9,7 @@ import java.util.Objects;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.ReplicaConnections;
 import org.haarbiter.common.model.position.Position;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.junit.jupiter.api.Test;
 
 /** The samples come from Redis 7.0.15. */
@@ -22,7 +22,7 @@ class ServerInfoTest {
     }
 
     private static Position position(ServerInfo info) {
-        return PositionKind.REPLICATION_OFFSET.parse(info.position());
+        return ReplicationProtocol.REDIS.parse(info.position());
     }
 
     @Test

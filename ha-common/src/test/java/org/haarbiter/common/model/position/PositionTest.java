@@ -85,7 +85,7 @@ class PositionTest {
         "0-1-1,'',true"
     })
     void mariadbPositionsCompareByNewestGtidPerDomain(String left, String right, boolean covers) {
-        assertThat(PositionKind.MARIADB_GTID.parse(left).covers(PositionKind.MARIADB_GTID.parse(right)))
+        assertThat(ReplicationProtocol.MARIADB.parse(left).covers(ReplicationProtocol.MARIADB.parse(right)))
                 .isEqualTo(covers);
     }
 
@@ -140,9 +140,9 @@ class PositionTest {
         "'a:10,b:0','','a:10',10"
     })
     void streamDifferenceIsCountedInMessages(String left, String right, String difference, long messages) {
-        Position one = PositionKind.STREAM_OFFSETS.parse(left);
-        Position other = PositionKind.STREAM_OFFSETS.parse(right == null ? "" : right);
-        assertThat(one.minus(other)).hasToString(difference).isEqualTo(PositionKind.STREAM_OFFSETS.parse(difference));
+        Position one = ReplicationProtocol.STREAM.parse(left);
+        Position other = ReplicationProtocol.STREAM.parse(right == null ? "" : right);
+        assertThat(one.minus(other)).hasToString(difference).isEqualTo(ReplicationProtocol.STREAM.parse(difference));
         assertThat(one.countAheadOf(other)).isEqualTo(messages);
         assertThat(other.covers(one)).isEqualTo(messages == 0);
     }
@@ -150,34 +150,34 @@ class PositionTest {
     @ParameterizedTest
     @ValueSource(strings = {"a", ":1", "a:-1", "a:x", "a:1;b:2"})
     void rejectsMalformedStreamPosition(String text) {
-        assertThatThrownBy(() -> PositionKind.STREAM_OFFSETS.parse(text))
+        assertThatThrownBy(() -> ReplicationProtocol.STREAM.parse(text))
                 .isInstanceOf(IllegalArgumentException.class)
                 .hasMessageContaining("must be PARTITION:NUMBER");
     }
 
     @Test
     void mariadbMissingTransactionsAreCountedFromNewestGtid() {
-        Position primary = PositionKind.MARIADB_GTID.parse("0-1-1000,5-1-3");
-        assertThat(primary.countAheadOf(PositionKind.MARIADB_GTID.parse("0-1-990,5-1-3")))
+        Position primary = ReplicationProtocol.MARIADB.parse("0-1-1000,5-1-3");
+        assertThat(primary.countAheadOf(ReplicationProtocol.MARIADB.parse("0-1-990,5-1-3")))
                 .isEqualTo(10);
         // The histories have diverged, and the positions do not show their common part.
-        assertThat(primary.countAheadOf(PositionKind.MARIADB_GTID.parse("0-2-1500,5-1-1")))
+        assertThat(primary.countAheadOf(ReplicationProtocol.MARIADB.parse("0-2-1500,5-1-1")))
                 .isEqualTo(3);
     }
 
     private static Position redis(String text) {
-        return PositionKind.REPLICATION_OFFSET.parse(text);
+        return ReplicationProtocol.REDIS.parse(text);
     }
 
     @Test
     void detectsReusedSequenceNumberFromOlderGtids() {
-        Position original = PositionKind.MARIADB_GTID.parse("0-1-363,0-2-362");
-        Position rewritten = PositionKind.MARIADB_GTID.parse("0-1-387,0-2-360");
+        Position original = ReplicationProtocol.MARIADB.parse("0-1-363,0-2-362");
+        Position rewritten = ReplicationProtocol.MARIADB.parse("0-1-387,0-2-360");
         assertThat(rewritten.covers(original))
                 .as("comparing only the latest sequence number")
                 .isTrue();
         assertThat(original.conflictsWith(rewritten)).hasToString("0-2-362");
-        assertThat(original.conflictsWith(PositionKind.MARIADB_GTID.parse("0-1-387"))
+        assertThat(original.conflictsWith(ReplicationProtocol.MARIADB.parse("0-1-387"))
                         .isEmpty())
                 .as("a server provisioned from a backup has no writer history")
                 .isTrue();
@@ -188,11 +188,11 @@ class PositionTest {
 
     @Test
     void mariadbPositionIsCanonicalAndExposesNewestGtids() {
-        MariadbGtidSet position = (MariadbGtidSet) PositionKind.MARIADB_GTID.parse("5-9-7, 0-2-100,0-1-90,0-2-98");
+        MariadbGtidSet position = (MariadbGtidSet) ReplicationProtocol.MARIADB.parse("5-9-7, 0-2-100,0-1-90,0-2-98");
         assertThat(position).hasToString("0-1-90,0-2-100,5-9-7");
         assertThat(position.newest()).hasToString("0-2-100,5-9-7");
         assertThat(position.transactions()).isEqualTo(107);
-        assertThat(position.union((MariadbGtidSet) PositionKind.MARIADB_GTID.parse("0-1-95,7-1-1")))
+        assertThat(position.union((MariadbGtidSet) ReplicationProtocol.MARIADB.parse("0-1-95,7-1-1")))
                 .hasToString("0-1-95,0-2-100,5-9-7,7-1-1");
     }
 
@@ -212,12 +212,12 @@ class PositionTest {
 
     @Test
     void rejectsComparisonOfDifferentKinds() {
-        assertThatThrownBy(() -> mysql("").minus(PositionKind.MARIADB_GTID.parse("0-1-1")))
+        assertThatThrownBy(() -> mysql("").minus(ReplicationProtocol.MARIADB.parse("0-1-1")))
                 .isInstanceOf(IllegalArgumentException.class);
     }
 
     private static Position mysql(String text) {
-        return PositionKind.MYSQL_GTID.parse(text);
+        return ReplicationProtocol.MYSQL.parse(text);
     }
 
     private static Set<Integer> numbers(Random random) {

@@ -17,7 +17,7 @@ import org.haarbiter.common.api.TrafficClassSpec;
 import org.haarbiter.common.model.CheckKind;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.NameSyntax;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.master.core.state.CheckedEndpoint;
 import org.haarbiter.master.core.state.DrillPolicy;
 import org.haarbiter.master.core.state.Durability;
@@ -86,15 +86,15 @@ public final class CommandArguments {
             throw new InvalidCommandException(
                     "engine", "'" + spec.engine() + "' (must match 'engine' in the settings of the group's agents)");
         }
-        positionKind(spec);
+        protocol(spec);
         memberAddresses(spec);
         if (command.policy() != null) {
             policyModes(command.policy());
         }
     }
 
-    static PositionKind positionKind(GroupRegistration spec) {
-        return parseEnum("positionKind", spec.positionKind(), List.of(PositionKind.values()));
+    static ReplicationProtocol protocol(GroupRegistration spec) {
+        return parseEnum("protocol", spec.protocol(), List.of(ReplicationProtocol.values()));
     }
 
     static SortedSet<HostPort> memberAddresses(GroupRegistration spec) {

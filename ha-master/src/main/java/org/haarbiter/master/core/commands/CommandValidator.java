@@ -8,7 +8,7 @@ import java.util.TreeSet;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.PolicyPatch;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.master.core.observed.DefaultPolicies;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.rules.CommandOutcome;
@@ -146,7 +146,7 @@ public final class CommandValidator {
             return SwitchoverInitiator.rejectInProgress(group);
         }
         Policy before = group.policy();
-        PolicyResult result = applyPolicyChange(snapshot, group.positionKind(), before, command.policy());
+        PolicyResult result = applyPolicyChange(snapshot, group.protocol(), before, command.policy());
         Policy after = result.policy();
         if (after == null) {
             return CommandOutcome.rejected(result.problem());
@@ -158,8 +158,8 @@ public final class CommandValidator {
             }
         }
         return after.equals(before)
-                ? CommandOutcome.rejected("group '" + group.name() + "' already has this policy: "
-                        + before.describe(group.positionKind()))
+                ? CommandOutcome.rejected(
+                        "group '" + group.name() + "' already has this policy: " + before.describe(group.protocol()))
                 : CommandOutcome.accepted(
                         new PolicyEntries.PolicyChanged(
                                 group.name(),
@@ -168,15 +168,15 @@ public final class CommandValidator {
                                 command.actor(),
                                 command.reason(),
                                 snapshot.timestampMillis()),
-                        "group '" + group.name() + "' is " + after.describe(group.positionKind()) + " (before: "
-                                + before.describe(group.positionKind()) + ")");
+                        "group '" + group.name() + "' is " + after.describe(group.protocol()) + " (before: "
+                                + before.describe(group.protocol()) + ")");
     }
 
     /** A policy with an operator's changes applied, or the reason why it is invalid. */
     private record PolicyResult(@Nullable Policy policy, String problem) {}
 
     private static PolicyResult applyPolicyChange(
-            GroupSnapshot snapshot, PositionKind kind, Policy before, PolicyPatch patch) {
+            GroupSnapshot snapshot, ReplicationProtocol kind, Policy before, PolicyPatch patch) {
         CommandArguments.PolicyModes modes = CommandArguments.policyModes(patch);
         Durability durability = modes.durability() == null ? before.durability() : modes.durability();
         long maxLagMillis = patch.maxLagMillis() == null ? before.maxLagMillis() : patch.maxLagMillis();
@@ -195,7 +195,7 @@ public final class CommandValidator {
         }
         if (problem == null) {
             problem = durability == Durability.BOUNDED && !kind.electsPrimary()
-                    ? snapshot.timeouts().lagLimitProblem(maxLagMillis)
+                    ? snapshot.settings().lagLimitProblem(maxLagMillis)
                     : DefaultPolicies.problem(kind, durability);
         }
         if (problem != null) {
@@ -234,12 +234,12 @@ public final class CommandValidator {
                     + " (" + group.primaryMember().address() + "; to change its policy: hactl group edit " + name
                     + " --reason ...)");
         }
-        PositionKind kind = CommandArguments.positionKind(command.registration());
+        ReplicationProtocol kind = CommandArguments.protocol(command.registration());
         SortedSet<HostPort> members = CommandArguments.memberAddresses(command.registration());
         PolicyResult result = applyPolicyChange(
                 snapshot,
                 kind,
-                snapshot.timeouts().policies().of(kind),
+                snapshot.settings().policies().of(kind),
                 Objects.requireNonNullElse(command.policy(), PolicyPatch.NONE));
         Policy policy = result.policy();
         return policy == null

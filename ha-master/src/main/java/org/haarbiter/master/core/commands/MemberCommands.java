@@ -100,7 +100,7 @@ final class MemberCommands {
     }
 
     static CommandOutcome fence(GroupSnapshot snapshot, Group group, AdminCommand.Fence command) {
-        if (group.positionKind().electsPrimary()) {
+        if (group.protocol().electsPrimary()) {
             return CommandOutcome.rejected(
                     "a Redis Cluster node cannot be fenced by an operator (to keep the arbiter from promoting it: hactl downtime "
                             + group.name() + " " + command.member() + " --for 1h --reason ...)");
@@ -235,7 +235,7 @@ final class MemberCommands {
     }
 
     static CommandOutcome rebuild(GroupSnapshot snapshot, Group group, AdminCommand.Rebuild command) {
-        if (group.positionKind().electsPrimary()) {
+        if (group.protocol().electsPrimary()) {
             return CommandOutcome.rejected(
                     "a Redis Cluster node cannot be rebuilt: it resynchronizes with its primary automatically");
         }
@@ -330,7 +330,7 @@ final class MemberCommands {
      */
     private static @Nullable Member newMember(GroupSnapshot snapshot, @Nullable ReceivedReport lastReport) {
         Group group = snapshot.adopted();
-        return lastReport == null || lastReport.report().positionKind() != group.positionKind()
+        return lastReport == null || lastReport.report().protocol() != group.protocol()
                 ? null
                 : Member.of(lastReport.report(), MembershipStatus.OUT_OF_SYNC);
     }

@@ -11,8 +11,8 @@ import org.haarbiter.common.model.position.Position;
 import org.haarbiter.master.core.observed.EligibilityCheck;
 import org.haarbiter.master.core.observed.EpochReports;
 import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
-import org.haarbiter.master.core.observed.Timeouts;
 import org.haarbiter.master.core.rules.AdoptionCheck;
 import org.haarbiter.master.core.rules.CandidateRanking;
 import org.haarbiter.master.core.rules.CommandOutcome;
@@ -112,7 +112,7 @@ final class SwitchCommands {
     /** True if a switch is in progress and too recent to be superseded without a target or accepted data loss. */
     private static boolean switchJustStarted(GroupSnapshot snapshot, Group group) {
         return !(group.phase() instanceof Phase.Steady)
-                && snapshot.phaseNanos() < Timeouts.nanos(snapshot.timeouts().heartbeatTimeoutMillis());
+                && snapshot.phaseNanos() < Nanos.ofMillis(snapshot.settings().heartbeatTimeoutMillis());
     }
 
     static CommandOutcome failover(GroupSnapshot snapshot, Group group, AdminCommand.Failover command) {
@@ -343,7 +343,7 @@ final class SwitchCommands {
         String blocker = queuedReason != null
                 ? "it would be queued: " + queuedReason
                 : Readiness.of(snapshot).firstBlocker();
-        if (blocker == null && group.positionKind().electsPrimary()) {
+        if (blocker == null && group.protocol().electsPrimary()) {
             blocker = ShardRules.drillBlocker(snapshot);
         }
         if (blocker == null && snapshot.cooldownRemainingMillis() > 0) {
@@ -393,7 +393,7 @@ final class SwitchCommands {
             boolean acceptDataLoss,
             AdminCommand command) {
         String shardBlocker =
-                group.positionKind().electsPrimary() ? ShardRules.failoverBlocker(snapshot, acceptDataLoss) : null;
+                group.protocol().electsPrimary() ? ShardRules.failoverBlocker(snapshot, acceptDataLoss) : null;
         if (shardBlocker != null) {
             return CommandOutcome.rejected(shardBlocker);
         }
@@ -412,10 +412,10 @@ final class SwitchCommands {
                         null,
                         acceptDataLoss,
                         0,
-                        snapshot.timeouts().hooks().hasAfterHook(),
+                        snapshot.settings().hooks().hasAfterHook(),
                         command.actor(),
                         command.reason(),
-                        snapshot.timestamps().detection(),
+                        snapshot.observations().detection(),
                         snapshot.evidence(),
                         snapshot.timestampMillis()),
                 "failover of group '" + group.name() + "' from " + group.primary()

@@ -1,6 +1,6 @@
 package org.haarbiter.master.core.observed;
 
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
 import org.haarbiter.master.core.state.Policy;
@@ -24,7 +24,7 @@ public record DefaultPolicies(Policy semiSync, Policy asynchronous, Policy strea
 
     /** Rejects a durability that asynchronous replication cannot provide. */
     public DefaultPolicies {
-        String problem = problem(PositionKind.REPLICATION_OFFSET, asynchronous.durability());
+        String problem = problem(ReplicationProtocol.REDIS, asynchronous.durability());
         if (problem != null) {
             throw new IllegalArgumentException(problem);
         }
@@ -44,15 +44,15 @@ public record DefaultPolicies(Policy semiSync, Policy asynchronous, Policy strea
         return new DefaultPolicies(semiSync, asynchronous, streamed, mode);
     }
 
-    /** The reason why groups with this position kind cannot have this durability; null if they can. */
-    public static @Nullable String problem(PositionKind kind, Durability durability) {
+    /** The reason why groups with this protocol cannot have this durability; null if they can. */
+    public static @Nullable String problem(ReplicationProtocol kind, Durability durability) {
         if (kind.electsPrimary() && durability != Durability.AVAILABLE) {
             return "the arbiter cannot limit the data loss of a Redis Cluster shard (must be available)";
         }
         return durability == Durability.LOSSLESS ? kind.losslessUnsupportedReason() : null;
     }
 
-    public Policy of(PositionKind kind) {
+    public Policy of(ReplicationProtocol kind) {
         if (kind.electsPrimary()) {
             return new Policy(
                     Durability.AVAILABLE,

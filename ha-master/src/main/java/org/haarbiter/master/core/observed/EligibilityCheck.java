@@ -18,7 +18,7 @@ public final class EligibilityCheck {
      * After its server has run for this long, an agent has checked connectivity to the other members. It checks twice a
      * minute.
      */
-    private static final long CONNECTIVITY_CHECK_NANOS = Timeouts.nanos(60_000);
+    private static final long CONNECTIVITY_CHECK_NANOS = Nanos.ofMillis(60_000);
 
     private EligibilityCheck() {}
 

@@ -122,7 +122,7 @@ public final class EpochReports {
         if (confirmed) {
             return false;
         }
-        if (group.positionKind().electsPrimary()) {
+        if (group.protocol().electsPrimary()) {
             // Redis Cluster changes the roles without the masters.
             return false;
         }
@@ -143,7 +143,7 @@ public final class EpochReports {
     private boolean wasDemoted(Group group, ServerRole primary, SortedMap<String, EpochStamp> stamps) {
         if (!(group.phase() instanceof Phase.Steady)
                 || !primary.unleased()
-                || group.positionKind().streamed()) {
+                || group.protocol().streamed()) {
             return false;
         }
         if (primary.hasSource() && primary.receiving()) {

@@ -12,7 +12,7 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.position.Position;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.ConsecutiveFailovers;
 import org.haarbiter.master.core.state.DnsNameConflicts;
@@ -48,9 +48,9 @@ import org.jspecify.annotations.Nullable;
  * @param primaryLostWithLeader whether the primary's silence before this leader's election counts, because it began with
  *     the loss of the previous leader and another master confirms it. Leases always count from the election
  * @param snapshotOf the snapshot of another group at the same time, built on demand
- * @param timestamps the times of the group's events, as observed by this master
+ * @param observations what this master has observed of the group besides
  * @param leadership since when this master has been the leader and has been receiving heartbeats
- * @param timeouts the timeouts that the rules use
+ * @param settings the settings that the rules use
  * @param nowNanos the current time
  * @param timestampMillis the wall-clock time, used as a label
  */
@@ -73,9 +73,9 @@ public record GroupSnapshot(
         @Nullable String suspectedPartition,
         boolean primaryLostWithLeader,
         Function<String, GroupSnapshot> snapshotOf,
-        GroupTimestamps timestamps,
+        LeaderObservations observations,
         Leadership leadership,
-        Timeouts timeouts,
+        RuleSettings settings,
         long nowNanos,
         long timestampMillis) {
 
@@ -83,24 +83,24 @@ public record GroupSnapshot(
      * Time allowed for the first writes after a switch. They take tens of milliseconds longer if the servers are short
      * of CPU.
      */
-    private static final long FIRST_WRITES_NANOS = Timeouts.nanos(100);
+    private static final long FIRST_WRITES_NANOS = Nanos.ofMillis(100);
 
     /**
      * Time allowed for the first writes if no replica receives them before the replicas learn that the primary is
      * writable.
      */
-    private static final long FIRST_WRITES_ASYNC_NANOS = Timeouts.nanos(30);
+    private static final long FIRST_WRITES_ASYNC_NANOS = Nanos.ofMillis(30);
 
     /** Time allowed for each other failover in progress. The entries that follow a promotion would take CPU time from it. */
-    private static final long OTHER_FAILOVER_NANOS = Timeouts.nanos(4);
+    private static final long OTHER_FAILOVER_NANOS = Nanos.ofMillis(4);
 
-    private static final long MAX_OTHER_FAILOVERS_NANOS = Timeouts.nanos(1_000);
+    private static final long MAX_OTHER_FAILOVERS_NANOS = Nanos.ofMillis(1_000);
 
     /**
      * Time allowed for replicas to attach to the new primary after a switch, and for their agents to detect that. It
      * takes tens of milliseconds.
      */
-    private static final long ATTACHING_NANOS = Timeouts.nanos(200);
+    private static final long ATTACHING_NANOS = Nanos.ofMillis(200);
 
     /** An operator's registration of the group; null if there is none or the group is adopted. */
     public @Nullable RegisteredGroup registered() {
@@ -150,12 +150,12 @@ public record GroupSnapshot(
         return Objects.requireNonNull(group, "the group is not adopted");
     }
 
-    /** The policy that the group gets if it is adopted with this position kind. */
-    public Policy policyOnAdoption(PositionKind kind) {
+    /** The policy that the group gets if it is adopted with this protocol. */
+    public Policy policyOnAdoption(ReplicationProtocol kind) {
         RegisteredGroup registered = registered();
-        return registered != null && registered.positionKind() == kind
+        return registered != null && registered.protocol() == kind
                 ? registered.policy()
-                : timeouts.policies().of(kind);
+                : settings.policies().of(kind);
     }
 
     /** The registered addresses for which no agent currently reports; empty if the group is not registered. */
@@ -205,7 +205,7 @@ public record GroupSnapshot(
      * configured value.
      */
     public long heartbeatTimeoutNanos(String member) {
-        long defaultNanos = Timeouts.nanos(timeouts.heartbeatTimeoutMillis());
+        long defaultNanos = Nanos.ofMillis(settings.heartbeatTimeoutMillis());
         return Math.max(defaultNanos, 2 * Math.min(defaultNanos, maxGapNanos.getOrDefault(member, 0L)));
     }
 
@@ -227,7 +227,7 @@ public record GroupSnapshot(
     public boolean isFresh(String member) {
         ReceivedReport lastReport = reports.get(member);
         return lastReport != null
-                && nowNanos - lastReport.arrivedNanos() < Timeouts.nanos(timeouts.heartbeatTimeoutMillis());
+                && nowNanos - lastReport.arrivedNanos() < Nanos.ofMillis(settings.heartbeatTimeoutMillis());
     }
 
     /** True if the report comes from a probe that started after this time, as proved by this leader's responses. */
@@ -315,11 +315,11 @@ public record GroupSnapshot(
 
     /** The time by which the latest lease that the member can hold has certainly expired, on this master's clock. */
     public long leaseEndNanos(String member) {
-        Long grantedNanos = timestamps.leaseGrantedNanos().get(member);
+        Long grantedNanos = observations.leaseGrantedNanos().get(member);
         long lastGrantNanos = grantedNanos == null
                 ? leadership.leaderSinceNanos()
                 : Math.max(grantedNanos, leadership.leaderSinceNanos());
-        return lastGrantNanos + timeouts.leaseWaitNanos();
+        return lastGrantNanos + settings.leaseWaitNanos();
     }
 
     public boolean leaseExpired(String member) {
@@ -332,12 +332,12 @@ public record GroupSnapshot(
      */
     public long fencedByNanos(String member) {
         long end = leaseEndNanos(member);
-        return timestamps.semiSyncUntilNanos() == Long.MIN_VALUE
+        return observations.semiSyncUntilNanos() == Long.MIN_VALUE
                 ? end
                 : Math.max(
                         end,
-                        Math.min(end, timestamps.semiSyncUntilNanos() + timeouts.leaseWaitNanos())
-                                + timeouts.fenceWaitNanos());
+                        Math.min(end, observations.semiSyncUntilNanos() + settings.leaseWaitNanos())
+                                + settings.fenceWaitNanos());
     }
 
     /**
@@ -397,7 +397,7 @@ public record GroupSnapshot(
             }
             long requestedMillisAgo = lastReport.report().peerLeaseStatus().lastRequestMillis();
             if (requestedMillisAgo < 0
-                    || requestedMillisAgo + reportAgeMillis(lastReport) >= timeouts.heartbeatTimeoutMillis()) {
+                    || requestedMillisAgo + reportAgeMillis(lastReport) >= settings.heartbeatTimeoutMillis()) {
                 return null;
             }
             grantor = peer;
@@ -419,7 +419,7 @@ public record GroupSnapshot(
         long caughtUpNanos = positions.caughtUpNanos(candidate.received());
         if (policy.maxLagMillis() > 0
                 && (caughtUpNanos == Long.MIN_VALUE
-                        || lastPossibleWriteNanos() - caughtUpNanos > Timeouts.nanos(policy.maxLagMillis()))) {
+                        || lastPossibleWriteNanos() - caughtUpNanos > Nanos.ofMillis(policy.maxLagMillis()))) {
             return member
                     + (caughtUpNanos == Long.MIN_VALUE
                             ? " was never seen caught up with the primary"
@@ -430,7 +430,7 @@ public record GroupSnapshot(
         long missing = newest.countAheadOf(candidate.received());
         return policy.maxLagTransactions() > 0 && missing > policy.maxLagTransactions()
                 ? member + " is missing " + missing + " "
-                        + adopted().positionKind().unit() + " that the primary reported (the limit is "
+                        + adopted().protocol().unit() + " that the primary reported (the limit is "
                         + policy.maxLagTransactions() + ")"
                 : null;
     }
@@ -456,7 +456,7 @@ public record GroupSnapshot(
      */
     public boolean hasReadEndOfStream(ReceivedReport candidate) {
         long lastSeenMillis = candidate.report().sourceLastSeenMillis();
-        return lastSeenMillis >= 0 && candidate.arrivedNanos() - Timeouts.nanos(lastSeenMillis) > fencedSinceNanos();
+        return lastSeenMillis >= 0 && candidate.arrivedNanos() - Nanos.ofMillis(lastSeenMillis) > fencedSinceNanos();
     }
 
     /**
@@ -508,7 +508,8 @@ public record GroupSnapshot(
                 ? 0
                 : nowNanos
                         - Math.max(
-                                timestamps.phaseSinceNanos(), candidate.since().appliedNanos());
+                                observations.phaseSinceNanos(),
+                                candidate.since().appliedNanos());
     }
 
     /** The latest time at which the primary may have accepted writes, including unreported ones. */
@@ -531,7 +532,7 @@ public record GroupSnapshot(
     /** The remaining cooldown before the next automatic failover, in ms; 0 if there is none. */
     public long cooldownRemainingMillis() {
         ConsecutiveFailovers failovers = adopted().history().consecutiveFailovers();
-        long cooldownMillis = timeouts.cooldown().durationMillis(failovers.count());
+        long cooldownMillis = settings.cooldown().durationMillis(failovers.count());
         // Use both clocks: a wall clock that was set back would prolong the cooldown, but a restarted master has no
         // other.
         long remaining = Math.min(
@@ -543,7 +544,7 @@ public record GroupSnapshot(
     public int nextFailoverCount() {
         ConsecutiveFailovers failovers = adopted().history().consecutiveFailovers();
         boolean countExpired =
-                timestampMillis - failovers.lastAtMillis() > timeouts.cooldown().resetAfterMillis();
+                timestampMillis - failovers.lastAtMillis() > settings.cooldown().resetAfterMillis();
         return countExpired ? 1 : failovers.count() + 1;
     }
 
@@ -583,7 +584,7 @@ public record GroupSnapshot(
     }
 
     public long phaseNanos() {
-        return nowNanos - timestamps.phaseSinceNanos();
+        return nowNanos - observations.phaseSinceNanos();
     }
 
     /**
@@ -603,7 +604,7 @@ public record GroupSnapshot(
      * {@link Long#MIN_VALUE} if the group was only adopted, or if other groups are queued behind this switch.
      */
     public long firstWritesDeadlineNanos() {
-        boolean asynchronous = adopted().positionKind().maxRequiredAcks() == 0;
+        boolean asynchronous = adopted().protocol().maxRequiredAcks() == 0;
         return queuedSwitches > 0 || adopted().isAtFirstEpoch()
                 ? Long.MIN_VALUE
                 : writableSinceNanos()

@@ -4,7 +4,7 @@ import java.util.TreeMap;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.position.Position;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.MembershipStatus;
 import org.jspecify.annotations.Nullable;
@@ -66,7 +66,7 @@ public final class HighWaterMarks {
         String member = report.member();
         boolean confirmed = !report.data().unconfirmedStart();
         if (group == null
-                || report.positionKind() != group.positionKind()
+                || report.protocol() != group.protocol()
                 || !group.members().containsKey(member)
                 || !received.data().isValid()) {
             forget(member);
@@ -101,7 +101,7 @@ public final class HighWaterMarks {
                 ? received.data()
                 : received.data().unverified();
         if (tracked.belowSinceNanos != null) {
-            boolean keptApplied = !report.positionKind().resyncsAutomatically()
+            boolean keptApplied = !report.protocol().resyncsAutomatically()
                     && received.received().covers(tracked.mark.applied());
             data = data.belowMark(tracked.mark, keptApplied);
         }
@@ -125,7 +125,7 @@ public final class HighWaterMarks {
         tracked.belowSinceNanos = null;
         // A restarted Redis server's position replaces the mark only once the server is part of the group's history
         // again.
-        if (!report.positionKind().resyncsAutomatically() || received.data().isComplete()) {
+        if (!report.protocol().resyncsAutomatically() || received.data().isComplete()) {
             tracked.mark = markOf(received);
             tracked.exited = false;
         }
@@ -143,7 +143,7 @@ public final class HighWaterMarks {
 
     private static boolean reachesMark(Group group, ReceivedReport received, Mark mark) {
         MemberReport report = received.report();
-        PositionKind kind = report.positionKind();
+        ReplicationProtocol kind = report.protocol();
         boolean sameProcess = report.instance().equals(mark.instance());
         if (kind.gtidBased()
                 && sameProcess

@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
 public final class MassFailureDetector {
     private record PeerResponse(PeerLivenessReport livenessReport, long requestedNanos, long respondedNanos) {}
 
-    private final Timeouts timeouts;
+    private final RuleSettings settings;
     private QuorumTopology masters;
     private SortedSet<String> inOtherSites;
     private final TreeMap<String, PeerResponse> responses = new TreeMap<>();
@@ -37,8 +37,8 @@ public final class MassFailureDetector {
      */
     private long suspectedSinceNanos = Long.MAX_VALUE;
 
-    public MassFailureDetector(Timeouts timeouts, QuorumTopology masters) {
-        this.timeouts = timeouts;
+    public MassFailureDetector(RuleSettings settings, QuorumTopology masters) {
+        this.settings = settings;
         this.masters = masters;
         this.inOtherSites = masters.inOtherSites();
     }
@@ -61,8 +61,8 @@ public final class MassFailureDetector {
         reachableCount = reachableMembers;
         unreachablePrimaries = lostPrimaries;
         groupCount = adoptedGroups;
-        boolean massFailure = lostPrimaries >= timeouts.massFailure().minGroups()
-                && lostPrimaries * 100L >= (long) timeouts.massFailure().minPercent() * adoptedGroups;
+        boolean massFailure = lostPrimaries >= settings.massFailure().minGroups()
+                && lostPrimaries * 100L >= (long) settings.massFailure().minPercent() * adoptedGroups;
         suspectedSinceNanos = massFailure ? Math.min(suspectedSinceNanos, nowNanos) : Long.MAX_VALUE;
         responses.values().removeIf(r -> nowNanos - r.respondedNanos() > heartbeatTimeoutNanos());
     }
@@ -142,7 +142,7 @@ public final class MassFailureDetector {
             }
         });
         boolean withinTimeout = nowNanos - suspectedSinceNanos
-                < Timeouts.nanos(timeouts.massFailure().confirmTimeoutMillis());
+                < Nanos.ofMillis(settings.massFailure().confirmTimeoutMillis());
         if (!withinTimeout && !(contradicting.isEmpty() && confirming.isEmpty())) {
             return null;
         }
@@ -187,7 +187,7 @@ public final class MassFailureDetector {
     }
 
     private long heartbeatTimeoutNanos() {
-        return Timeouts.nanos(timeouts.heartbeatTimeoutMillis());
+        return Nanos.ofMillis(settings.heartbeatTimeoutMillis());
     }
 
     /** Replaces the masters after one has joined or left. */

@@ -46,6 +46,6 @@ public record ObservedPrimary(String member, long healthyNanos, long failureReco
     private static boolean actsAsPrimary(MemberReport report) {
         return report.state() == ServerState.RUNNING
                 && report.writable()
-                && (report.positionKind().streamed() || report.source() == null);
+                && (report.protocol().streamed() || report.source() == null);
     }
 }

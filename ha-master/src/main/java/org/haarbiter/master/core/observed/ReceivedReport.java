@@ -9,7 +9,7 @@ import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ShardStatus;
 import org.haarbiter.common.model.position.Position;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.jspecify.annotations.Nullable;
@@ -88,7 +88,7 @@ public record ReceivedReport(
     /** As {@link #errantRelativeTo(ReceivedReport)}, including transactions whose GTIDs the group may have reused since it left this member behind. */
     public Position errantRelativeTo(ReceivedReport primary, Group group) {
         Position fork = group.reusedBeyond(report.member());
-        if (fork == null || report.positionKind() != group.positionKind()) {
+        if (fork == null || report.protocol() != group.protocol()) {
             return errantRelativeTo(primary);
         }
         Position shared = fork.intersect(primary.received);
@@ -99,7 +99,7 @@ public record ReceivedReport(
     /** True if the group may have given some of this member's GTIDs to other transactions. Its position then proves nothing. */
     public boolean hasReusedGtids(Group group) {
         Position fork = group.reusedBeyond(report.member());
-        return fork != null && report.positionKind() == group.positionKind() && !fork.covers(received);
+        return fork != null && report.protocol() == group.protocol() && !fork.covers(received);
     }
 
     /** The Redis Cluster status that arrived last among these reports; null if none has one. */
@@ -113,7 +113,7 @@ public record ReceivedReport(
     /** Combines a new report with the previous one. */
     public static ReceivedReport next(
             @Nullable ReceivedReport previous, MemberReport report, long arrivedNanos, long probedNanos) {
-        PositionKind kind = report.positionKind();
+        ReplicationProtocol kind = report.protocol();
         DataState data = DataState.reportedBy(report);
         if (previous == null) {
             return new ReceivedReport(
@@ -147,7 +147,7 @@ public record ReceivedReport(
                 previousReport.state() != ServerState.DEAD && (!sameInstance || report.state() == ServerState.DEAD);
         boolean sameRequired = previousReport.requiredAcks() == report.requiredAcks() && sameInstance;
         boolean sameSource = sameInstance && Objects.equals(previousReport.source(), report.source());
-        boolean sameKind = previousReport.positionKind() == kind;
+        boolean sameKind = previousReport.protocol() == kind;
         boolean samePurged = sameKind
                 && previousReport
                         .eligibility()
@@ -223,7 +223,7 @@ public record ReceivedReport(
     /** The position to compare with other members' after a restart. */
     public Position comparablePosition() {
         return hasPriorPosition()
-                ? report.positionKind().parse(report.eligibility().prior().position())
+                ? report.protocol().parse(report.eligibility().prior().position())
                 : received;
     }
 
@@ -257,19 +257,17 @@ public record ReceivedReport(
      */
     public Position logged() {
         String waiting = report.ackStatus().waitingCommits();
-        return waiting.isEmpty()
-                ? received
-                : received.union(report.positionKind().parse(waiting));
+        return waiting.isEmpty() ? received : received.union(report.protocol().parse(waiting));
     }
 
     /** The parsed {@link org.haarbiter.common.model.AckStatus#cancelledUpTo}. */
     public Position cancelledUpTo() {
-        return report.positionKind().parse(report.ackStatus().cancelledUpTo());
+        return report.protocol().parse(report.ackStatus().cancelledUpTo());
     }
 
     /** True if this former primary may have told clients of commits that had no ack, and that the other member lacks. */
     public boolean hasCancelledCommitsMissingFrom(ReceivedReport other) {
-        return report.positionKind() == other.report.positionKind() && !other.received.covers(cancelledUpTo());
+        return report.protocol() == other.report.protocol() && !other.received.covers(cancelledUpTo());
     }
 
     private static boolean hasTooFewSyncReplicas(MemberReport report) {
@@ -289,10 +287,10 @@ public record ReceivedReport(
      * fetch again, as after a restore; otherwise null. It must then be rebuilt.
      */
     public @Nullable Position lostOwnWrites(Group group) {
-        PositionKind kind = group.positionKind();
+        ReplicationProtocol kind = group.protocol();
         if (!kind.gtidBased()
                 || kind.refetchesOwnWritesWithAcks()
-                || report.positionKind() != kind
+                || report.protocol() != kind
                 || report.state() != ServerState.RUNNING
                 || !report.data().unconfirmedStart()
                 || report.serverId().isEmpty()) {

@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
 public final class SwitchLimiter {
     private record Slot(String site, long sinceNanos) {}
 
-    private final Timeouts timeouts;
+    private final RuleSettings settings;
     private final TreeMap<String, Slot> slots = new TreeMap<>();
 
     /** The groups in a switchover. They do not take slots from groups that have lost their primary. */
@@ -24,8 +24,8 @@ public final class SwitchLimiter {
     /** True while groups are evaluated in priority order. Only then may a group take a slot while others are queued. */
     private boolean inPriorityOrder;
 
-    public SwitchLimiter(Timeouts timeouts) {
-        this.timeouts = timeouts;
+    public SwitchLimiter(RuleSettings settings) {
+        this.settings = settings;
     }
 
     /** Takes a slot for the group's failover. Idempotent. */
@@ -62,7 +62,7 @@ public final class SwitchLimiter {
     }
 
     private long slotExpiryNanos() {
-        return Timeouts.nanos((long) MassFailureSettings.SLOT_EXPIRY_TIMEOUTS * timeouts.heartbeatTimeoutMillis());
+        return Nanos.ofMillis((long) MassFailureSettings.SLOT_EXPIRY_TIMEOUTS * settings.heartbeatTimeoutMillis());
     }
 
     /** Starts a pass that evaluates all groups in priority order, until {@link #endPass}. */
@@ -95,8 +95,8 @@ public final class SwitchLimiter {
         }
         if (slots.size()
                 < Math.min(
-                        timeouts.massFailure().maxConcurrent(),
-                        timeouts.massFailure().maxConcurrentPerSite())) {
+                        settings.massFailure().maxConcurrent(),
+                        settings.massFailure().maxConcurrentPerSite())) {
             // Every evaluation gets here, so spare it a scan of hundreds of slots.
             return null;
         }
@@ -110,10 +110,10 @@ public final class SwitchLimiter {
             total += occupied ? 1 : 0;
             inSite += occupied && entry.getValue().site().equals(site) ? 1 : 0;
         }
-        if (total >= timeouts.massFailure().maxConcurrent()) {
+        if (total >= settings.massFailure().maxConcurrent()) {
             return total + " groups are already switching, which is the concurrency limit";
         }
-        return inSite >= timeouts.massFailure().maxConcurrentPerSite()
+        return inSite >= settings.massFailure().maxConcurrentPerSite()
                 ? inSite + " groups of site " + (site.isEmpty() ? "''" : site)
                         + " are already switching, which is the concurrency limit"
                 : null;

@@ -15,8 +15,8 @@ import org.haarbiter.common.model.ServerState;
 import org.haarbiter.master.core.observed.AdoptionMode;
 import org.haarbiter.master.core.observed.EpochReports;
 import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
-import org.haarbiter.master.core.observed.Timeouts;
 import org.haarbiter.master.core.rules.Verdict.Block;
 import org.haarbiter.master.core.rules.Verdict.Fire;
 import org.haarbiter.master.core.state.ConsecutiveFailovers;
@@ -58,7 +58,7 @@ public final class AdoptionCheck {
             return true;
         }
         return snapshot.ownerCluster().isEmpty()
-                && (snapshot.timeouts().policies().adoption() == AdoptionMode.MANUAL || isPaused(snapshot))
+                && (snapshot.settings().policies().adoption() == AdoptionMode.MANUAL || isPaused(snapshot))
                 && !snapshot.isAlreadyManaged();
     }
 
@@ -115,7 +115,7 @@ public final class AdoptionCheck {
 
     /** True if the member is at the top of its group's replication topology. */
     static boolean isRoot(MemberReport report) {
-        return report.positionKind().streamed() ? report.writable() : report.source() == null;
+        return report.protocol().streamed() ? report.writable() : report.source() == null;
     }
 
     /** The member's promotion blockers, without those about settings if changes of its settings are pending. */
@@ -189,7 +189,7 @@ public final class AdoptionCheck {
             }
         }
         if (roots.size() != 1) {
-            boolean streamed = members.get(0).report().positionKind().streamed();
+            boolean streamed = members.get(0).report().protocol().streamed();
             return new Block(
                     "not adopted: " + roots.size()
                             + (streamed ? " members are writable (" : " members have no replication source (")
@@ -223,8 +223,7 @@ public final class AdoptionCheck {
             if (report.member().equals(root.report().member())) {
                 continue;
             }
-            if (!report.positionKind().streamed()
-                    && !report.hasSource(root.report().address())) {
+            if (!report.protocol().streamed() && !report.hasSource(root.report().address())) {
                 return new Block("not adopted: " + report.member() + " replicates from " + report.source()
                         + ", which is not the address of " + root.report().member() + " ("
                         + root.report().address() + ")");
@@ -233,7 +232,7 @@ public final class AdoptionCheck {
                 return new Block(
                         "not adopted: " + report.member() + " is a replica but is writable (set it read-only)");
             }
-            if (report.positionKind() != root.report().positionKind()) {
+            if (report.protocol() != root.report().protocol()) {
                 return new Block("not adopted: " + report.member() + " and "
                         + root.report().member() + " run different engines");
             }
@@ -248,7 +247,7 @@ public final class AdoptionCheck {
         }
         if (requester == null
                 && snapshot.nowNanos() - settledSince
-                        < Timeouts.nanos(snapshot.timeouts().waits().adoptionDelayMillis())) {
+                        < Nanos.ofMillis(snapshot.settings().waits().adoptionDelayMillis())) {
             return new Block("not adopted yet: waiting for the topology to be stable");
         }
         return adopt(
@@ -344,7 +343,7 @@ public final class AdoptionCheck {
             String evidence) {
         MemberReport primary = primaryReport.report();
         Group outdated = snapshot.group();
-        Policy policy = outdated == null ? snapshot.policyOnAdoption(primary.positionKind()) : outdated.policy();
+        Policy policy = outdated == null ? snapshot.policyOnAdoption(primary.protocol()) : outdated.policy();
         TreeMap<String, Member> members = new TreeMap<>();
         if (outdated != null) {
             // A member that does not report may have missed a switch that is not in the log.
@@ -366,7 +365,7 @@ public final class AdoptionCheck {
             // they are fenced and their history is known: a former writer may have commits that are still waiting, and
             // that appear in no position until its server restarts.
             boolean replicates =
-                    (primary.positionKind().streamed() ? !report.writable() : report.hasSource(primary.address()))
+                    (primary.protocol().streamed() ? !report.writable() : report.hasSource(primary.address()))
                             && (primaryReport.received().covers(lastReport.received())
                                     || (primary.writable() && !acceptDataLoss));
             boolean inSync = report.member().equals(primary.member()) || replicates;
@@ -376,7 +375,7 @@ public final class AdoptionCheck {
         Group group = new Group(
                 snapshot.name(),
                 primary.engine(),
-                primary.positionKind(),
+                primary.protocol(),
                 policy,
                 1,
                 new Group.PrimaryTerm(primary.member(), primary.instance(), 0, "", new TreeSet<>(), "", 0),
@@ -394,7 +393,7 @@ public final class AdoptionCheck {
                 new GroupAdopted(
                         snapshot.name(),
                         primary.engine(),
-                        primary.positionKind(),
+                        primary.protocol(),
                         policy,
                         new GroupAdopted.InitialPrimary(
                                 primary.member(),

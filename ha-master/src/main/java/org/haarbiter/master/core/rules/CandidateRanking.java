@@ -114,9 +114,7 @@ public final class CandidateRanking {
     private static boolean hasLocalWrites(GroupSnapshot snapshot, ReceivedReport lastReport) {
         Group group = snapshot.adopted();
         ReceivedReport primary = snapshot.reportOf(group.primary());
-        if (!group.positionKind().gtidBased()
-                || primary == null
-                || primary.report().positionKind() != group.positionKind()) {
+        if (!group.protocol().gtidBased() || primary == null || primary.report().protocol() != group.protocol()) {
             return false;
         }
         // Transactions of an external source do not count: the primary's report may just be older.
@@ -214,7 +212,7 @@ public final class CandidateRanking {
         // A switchover to a replica with more lag would probably be aborted.
         ReceivedReport best = best(snapshot, eligible);
         eligible.removeIf(replica -> !isPreferredTo(snapshot, replica, best)
-                || replica.report().lagMillis() > snapshot.timeouts().waits().drainTimeoutMillis());
+                || replica.report().lagMillis() > snapshot.settings().waits().drainTimeoutMillis());
         return eligible.isEmpty() ? best : preferred(snapshot, eligible);
     }
 }

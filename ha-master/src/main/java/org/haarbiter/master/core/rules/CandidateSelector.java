@@ -3,8 +3,9 @@ package org.haarbiter.master.core.rules;
 import java.util.List;
 import org.haarbiter.common.model.Proof;
 import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
-import org.haarbiter.master.core.observed.Timeouts;
+import org.haarbiter.master.core.observed.RuleSettings;
 import org.haarbiter.master.core.rules.Verdict.Block;
 import org.haarbiter.master.core.rules.Verdict.Skip;
 import org.haarbiter.master.core.state.Phase;
@@ -68,10 +69,10 @@ final class CandidateSelector {
 
     private static @Nullable Verdict awaitHook(Selection selection) {
         GroupSnapshot snapshot = selection.snapshot();
-        int hookMillis = snapshot.timeouts().hooks().failoverMillis();
+        int hookMillis = snapshot.settings().hooks().failoverMillis();
         return selection.sealing().catchUp() == null
-                        && snapshot.timestamps().hookVeto() == null
-                        && snapshot.phaseNanos() < Timeouts.nanos(hookMillis)
+                        && snapshot.observations().hookVeto() == null
+                        && snapshot.phaseNanos() < Nanos.ofMillis(hookMillis)
                 ? new Block("waiting up to " + hookMillis + " ms for the pre-switch hook")
                 : null;
     }
@@ -84,12 +85,12 @@ final class CandidateSelector {
     }
 
     private static @Nullable Verdict awaitSeals(Selection selection) {
-        Timeouts timeouts = selection.snapshot().timeouts();
+        RuleSettings settings = selection.snapshot().settings();
         // A write that Redis has confirmed to a waiting client may be on a single replica, which may be busy right now.
-        int waitMillis = selection.group().positionKind().resyncsAutomatically()
-                ? Math.max(timeouts.replicaWaitMillis(), timeouts.waits().drainTimeoutMillis())
-                : timeouts.replicaWaitMillis();
-        return !selection.unsealed().isEmpty() && selection.snapshot().phaseNanos() < Timeouts.nanos(waitMillis)
+        int waitMillis = selection.group().protocol().resyncsAutomatically()
+                ? Math.max(settings.replicaWaitMillis(), settings.waits().drainTimeoutMillis())
+                : settings.replicaWaitMillis();
+        return !selection.unsealed().isEmpty() && selection.snapshot().phaseNanos() < Nanos.ofMillis(waitMillis)
                 ? new Block("waiting for " + String.join(", ", selection.unsealed()) + " to be sealed")
                 : null;
     }

@@ -4,8 +4,8 @@ import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.master.core.observed.EligibilityCheck;
 import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
-import org.haarbiter.master.core.observed.Timeouts;
 import org.haarbiter.master.core.rules.Verdict.Block;
 import org.haarbiter.master.core.rules.Verdict.Fire;
 import org.haarbiter.master.core.rules.Verdict.Skip;
@@ -48,12 +48,12 @@ final class CatchUpRules {
         if (addressProblem != null) {
             return abort(snapshot, candidate + " cannot be promoted: " + addressProblem);
         }
-        String veto = snapshot.timestamps().hookVeto();
+        String veto = snapshot.observations().hookVeto();
         if (veto != null && !veto.isEmpty()) {
             return abort(snapshot, veto);
         }
         boolean timedOut = snapshot.phaseNanos()
-                >= Timeouts.nanos(snapshot.timeouts().waits().drainTimeoutMillis());
+                >= Nanos.ofMillis(snapshot.settings().waits().drainTimeoutMillis());
         MemberReport report = lastReport.report();
         boolean nearlyCaughtUp = lastReport.isReplicating() && report.lagMillis() <= MAX_LAG_MILLIS;
         if (!nearlyCaughtUp) {
@@ -62,7 +62,7 @@ final class CatchUpRules {
             return timedOut
                     ? abort(
                             snapshot,
-                            lagMessage + " after " + snapshot.timeouts().waits().drainTimeoutMillis() + " ms")
+                            lagMessage + " after " + snapshot.settings().waits().drainTimeoutMillis() + " ms")
                     : new Block(lagMessage);
         }
         String repointedReplica = preparing.repointedReplica();
@@ -76,9 +76,9 @@ final class CatchUpRules {
                     repointedReplica + " replicates from " + candidate + ", but has not yet reached the position that "
                             + group.primary() + " had at the time of repointing");
         }
-        int hookMillis = snapshot.timeouts().hooks().switchoverMillis();
+        int hookMillis = snapshot.settings().hooks().switchoverMillis();
         if (hookMillis > 0 && veto == null) {
-            return snapshot.phaseNanos() < Timeouts.nanos(hookMillis)
+            return snapshot.phaseNanos() < Nanos.ofMillis(hookMillis)
                     ? new Block("the pre-switch hook has not finished yet")
                     : abort(snapshot, "the pre-switch hook did not finish within " + hookMillis + " ms");
         }
@@ -98,7 +98,7 @@ final class CatchUpRules {
                         repointed ? repointedReplica : null,
                         false,
                         0,
-                        snapshot.timeouts().hooks().hasAfterHook(),
+                        snapshot.settings().hooks().hasAfterHook(),
                         preparing.actor(),
                         preparing.reason(),
                         Detection.NONE,

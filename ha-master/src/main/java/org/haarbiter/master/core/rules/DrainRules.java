@@ -4,8 +4,8 @@ import java.util.ArrayList;
 import java.util.List;
 import org.haarbiter.common.model.Proof;
 import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
-import org.haarbiter.master.core.observed.Timeouts;
 import org.haarbiter.master.core.rules.Verdict.Block;
 import org.haarbiter.master.core.rules.Verdict.Fire;
 import org.haarbiter.master.core.rules.Verdict.Skip;
@@ -71,7 +71,7 @@ final class DrainRules {
             }
         }
         ReceivedReport best = CandidateRanking.best(snapshot, ready);
-        if (group.durability() == Durability.LOSSLESS && group.positionKind().streamed()) {
+        if (group.durability() == Durability.LOSSLESS && group.protocol().streamed()) {
             // The last acknowledged writes may exist only in the stream.
             return snapshot.hasReadEndOfStream(best)
                     ? SelectionEntry.select(
@@ -104,11 +104,11 @@ final class DrainRules {
         if (!(group.phase() instanceof Phase.Draining)) {
             return new Skip("no switchover is in progress");
         }
-        if (snapshot.phaseNanos() < Timeouts.nanos(snapshot.timeouts().waits().drainTimeoutMillis())) {
+        if (snapshot.phaseNanos() < Nanos.ofMillis(snapshot.settings().waits().drainTimeoutMillis())) {
             return new Block("the switchover has not timed out yet");
         }
         String cause = "not drained and caught up within "
-                + snapshot.timeouts().waits().drainTimeoutMillis() + " ms";
+                + snapshot.settings().waits().drainTimeoutMillis() + " ms";
         return new Fire(new SwitchAborted(group.name(), group.epoch(), cause, snapshot.timestampMillis()), cause);
     }
 }

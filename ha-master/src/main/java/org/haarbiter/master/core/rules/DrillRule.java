@@ -1,8 +1,8 @@
 package org.haarbiter.master.core.rules;
 
 import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
-import org.haarbiter.master.core.observed.Timeouts;
 import org.haarbiter.master.core.rules.Verdict.Fire;
 import org.haarbiter.master.core.rules.Verdict.Skip;
 import org.haarbiter.master.core.state.Group;
@@ -26,10 +26,10 @@ final class DrillRule {
         // The primary's lease is not renewed during the drill and must not expire.
         ReceivedReport primary = snapshot.reportOf(group.primary());
         long timeoutMillis = (primary == null
-                        ? snapshot.timeouts().leaseMillis()
-                        : GoalPlanner.steadyLeaseMillis(group, primary.report(), snapshot.timeouts()))
+                        ? snapshot.settings().leaseMillis()
+                        : GoalPlanner.steadyLeaseMillis(group, primary.report(), snapshot.settings()))
                 / 2;
-        if (snapshot.phaseNanos() < Timeouts.nanos(timeoutMillis)) {
+        if (snapshot.phaseNanos() < Nanos.ofMillis(timeoutMillis)) {
             return new Skip("waiting for the agent of " + group.primary() + " to kill its server");
         }
         String cause = "the server of " + group.primary() + " was not killed within " + timeoutMillis + " ms";

@@ -6,8 +6,8 @@ import java.util.Map;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.master.core.observed.EligibilityCheck;
 import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
-import org.haarbiter.master.core.observed.Timeouts;
 import org.haarbiter.master.core.rules.Verdict.Fire;
 import org.haarbiter.master.core.rules.Verdict.Skip;
 import org.haarbiter.master.core.state.Evacuation;
@@ -135,10 +135,10 @@ public final class EvacuationRules {
         if (move.target().isEmpty()) {
             return new Skip(message + "; but " + move.problem());
         }
-        long retryNanos = Timeouts.nanos(
-                (long) RETRY_DRAIN_TIMEOUTS * snapshot.timeouts().waits().drainTimeoutMillis());
-        if (snapshot.timestamps().abortedNanos() != Long.MIN_VALUE
-                && snapshot.nowNanos() - snapshot.timestamps().abortedNanos() < retryNanos) {
+        long retryNanos = Nanos.ofMillis(
+                (long) RETRY_DRAIN_TIMEOUTS * snapshot.settings().waits().drainTimeoutMillis());
+        if (snapshot.observations().abortedNanos() != Long.MIN_VALUE
+                && snapshot.nowNanos() - snapshot.observations().abortedNanos() < retryNanos) {
             return new Skip(message + "; a switchover was just aborted and will be retried "
                     + retryNanos / 1_000_000_000 + " s after that");
         }

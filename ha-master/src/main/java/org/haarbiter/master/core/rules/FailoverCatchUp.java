@@ -8,8 +8,9 @@ import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.master.core.observed.EligibilityCheck;
 import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
-import org.haarbiter.master.core.observed.Timeouts;
+import org.haarbiter.master.core.observed.RuleSettings;
 import org.haarbiter.master.core.rules.Verdict.Block;
 import org.haarbiter.master.core.rules.Verdict.Fire;
 import org.haarbiter.master.core.state.Group;
@@ -40,7 +41,7 @@ final class FailoverCatchUp {
             List<ReceivedReport> proved,
             Proof proof) {
         Group group = snapshot.adopted();
-        if (group.positionKind().streamed() || timeoutMillis(snapshot) == 0) {
+        if (group.protocol().streamed() || timeoutMillis(snapshot) == 0) {
             return null;
         }
         ReceivedReport fallback = bestEligible(snapshot, sealing, proved);
@@ -95,7 +96,7 @@ final class FailoverCatchUp {
                         && (donorAvailable || hasPosition(snapshot, replica, catchUp) || !sealed.contains(replica)))
                 .toList();
         String awaited = String.join(", ", names(preferredTo(snapshot, sealing, best, replicas)));
-        if (!awaited.isEmpty() && snapshot.phaseNanos() < Timeouts.nanos(timeoutMillis(snapshot))) {
+        if (!awaited.isEmpty() && snapshot.phaseNanos() < Nanos.ofMillis(timeoutMillis(snapshot))) {
             return new Block("waiting up to " + timeoutMillis(snapshot) + " ms for " + awaited + " to catch up from "
                     + catchUp.donor());
         }
@@ -126,9 +127,9 @@ final class FailoverCatchUp {
             Phase.CatchUp catchUp,
             ReceivedReport replica,
             Map<String, ReceivedReport> reports,
-            Timeouts timeouts) {
+            RuleSettings settings) {
         ReceivedReport donor = reports.get(catchUp.donor());
-        Position position = group.positionKind().parse(catchUp.position());
+        Position position = group.protocol().parse(catchUp.position());
         if (donor == null
                 || !catchUp.replicas().contains(replica.report().member())
                 || replica.received().covers(position)) {
@@ -137,7 +138,7 @@ final class FailoverCatchUp {
         boolean donorAvailable = donor.report().state() == ServerState.RUNNING
                 && donor.report().sealedEpoch() == group.epoch()
                 && donor.received().covers(position)
-                && replica.arrivedNanos() - donor.arrivedNanos() < Timeouts.nanos(timeouts.heartbeatTimeoutMillis());
+                && replica.arrivedNanos() - donor.arrivedNanos() < Nanos.ofMillis(settings.heartbeatTimeoutMillis());
         // A source sends only what it has applied, and MariaDB rejects a replica that is ahead of that.
         boolean tooEarly = replica.report().sealedEpoch() == group.epoch()
                 && !donor.applied().covers(replica.received());
@@ -145,7 +146,7 @@ final class FailoverCatchUp {
     }
 
     private static boolean hasPosition(GroupSnapshot snapshot, ReceivedReport member, Phase.CatchUp catchUp) {
-        return member.received().covers(snapshot.adopted().positionKind().parse(catchUp.position()))
+        return member.received().covers(snapshot.adopted().protocol().parse(catchUp.position()))
                 && !member.mayBeClone(snapshot.adopted());
     }
 

@@ -66,10 +66,10 @@ final class FailoverInitiator {
                         null,
                         false,
                         trigger.isFailover() ? snapshot.nextFailoverCount() : 0,
-                        snapshot.timeouts().hooks().hasAfterHook(),
+                        snapshot.settings().hooks().hasAfterHook(),
                         "rule " + trigger.name(),
                         cause,
-                        snapshot.timestamps().detection(),
+                        snapshot.observations().detection(),
                         snapshot.evidence(),
                         snapshot.timestampMillis()),
                 cause);

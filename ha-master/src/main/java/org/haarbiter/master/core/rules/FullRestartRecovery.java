@@ -26,7 +26,7 @@ final class FullRestartRecovery {
     static @Nullable Verdict check(GroupSnapshot snapshot, Phase.Sealing sealing, List<ReceivedReport> sealed) {
         Group group = snapshot.adopted();
         ReceivedReport oldPrimary = snapshot.sealedReport(group.primary());
-        if (!group.positionKind().resyncsAutomatically()
+        if (!group.protocol().resyncsAutomatically()
                 || sealing.acceptDataLoss()
                 || oldPrimary == null
                 || oldPrimary.data().isComplete()

@@ -17,12 +17,13 @@ import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ServerVersion;
 import org.haarbiter.common.model.TargetRole;
 import org.haarbiter.common.model.position.Position;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.PositionHistory;
 import org.haarbiter.master.core.observed.QuorumLossPolicy;
 import org.haarbiter.master.core.observed.ReceivedReport;
-import org.haarbiter.master.core.observed.Timeouts;
+import org.haarbiter.master.core.observed.RuleSettings;
 import org.haarbiter.master.core.state.AutoRebuild;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Durability;
@@ -61,8 +62,8 @@ public final class GoalPlanner {
             Map<String, ReceivedReport> reports,
             PositionHistory history,
             long term,
-            Timeouts timeouts) {
-        Goal goal = baseGoal(group, lastReport, reports, history, term, timeouts);
+            RuleSettings settings) {
+        Goal goal = baseGoal(group, lastReport, reports, history, term, settings);
         if (group != null
                 && goal.role() == TargetRole.FENCED
                 && lastReport.report().state() == ServerState.DEAD) {
@@ -70,7 +71,7 @@ public final class GoalPlanner {
         }
         return group == null
                 ? goal
-                : goal.withOtherMembers(serversToCheck(group, lastReport, reports, timeouts))
+                : goal.withOtherMembers(serversToCheck(group, lastReport, reports, settings))
                         .withStamp(group.stamp());
     }
 
@@ -98,7 +99,7 @@ public final class GoalPlanner {
     private static @Nullable String knownPosition(Group group, ReceivedReport primary) {
         String position = primary.report().received();
         boolean known = !position.isEmpty()
-                || (group.positionKind().gtidBased()
+                || (group.protocol().gtidBased()
                         && group.minPosition().isEmpty()
                         && primary.report().state() == ServerState.RUNNING
                         && primary.data().isValid()
@@ -108,20 +109,20 @@ public final class GoalPlanner {
 
     /** The running servers that this member must be able to log in to, in case it has to replicate from them. */
     private static SortedMap<String, HostPort> serversToCheck(
-            Group group, ReceivedReport lastReport, Map<String, ReceivedReport> reports, Timeouts timeouts) {
+            Group group, ReceivedReport lastReport, Map<String, ReceivedReport> reports, RuleSettings settings) {
         TreeMap<String, HostPort> servers = new TreeMap<>();
         for (Member member : group.members().values()) {
             ReceivedReport other = reports.get(member.name());
             if (other != null
                     && !member.name().equals(lastReport.report().member())
-                    && !group.positionKind().streamed()
+                    && !group.protocol().streamed()
                     && !group.isOutOfService(member.name())
                     && other.report().state() == ServerState.RUNNING
                     && other.data().isValid()
                     // Replicas still use the old address of a primary, so its failure must be detected.
                     && (member.name().equals(group.primary()) || !other.hasMovedFrom(member))
                     && lastReport.arrivedNanos() - other.arrivedNanos()
-                            < Timeouts.nanos(timeouts.heartbeatTimeoutMillis())) {
+                            < Nanos.ofMillis(settings.heartbeatTimeoutMillis())) {
                 servers.put(member.name(), member.address());
             }
         }
@@ -134,18 +135,17 @@ public final class GoalPlanner {
             Map<String, ReceivedReport> reports,
             PositionHistory history,
             long term,
-            Timeouts timeouts) {
+            RuleSettings settings) {
         if (group == null) {
             return observeGoal(term, 0, "the group is not adopted yet");
         }
-        if (group.positionKind().electsPrimary()) {
-            if (!group.positionKind().usesLeases()
-                    || !lastReport.report().member().equals(group.primary())) {
-                return ShardGoalPlanner.goal(group, lastReport, reports, term, timeouts);
+        if (group.protocol().electsPrimary()) {
+            if (!group.protocol().usesLeases() || !lastReport.report().member().equals(group.primary())) {
+                return ShardGoalPlanner.goal(group, lastReport, reports, term, settings);
             }
             return group.phase().isSelectingCandidate()
                     ? fencedGoal(term, group, "it is being replaced")
-                    : primaryGoal(group, lastReport, reports, history, term, timeouts);
+                    : primaryGoal(group, lastReport, reports, history, term, settings);
         }
 
         Member member = group.members().get(lastReport.report().member());
@@ -168,7 +168,7 @@ public final class GoalPlanner {
                     : observeGoal(term, group.epoch(), "the member is not part of the group yet");
         }
         if (member.name().equals(group.primary())) {
-            return primaryGoal(group, lastReport, reports, history, term, timeouts);
+            return primaryGoal(group, lastReport, reports, history, term, settings);
         }
         ReceivedReport primary = reports.get(group.primary());
         Member donor = activeDonor(group, member, reports);
@@ -198,7 +198,7 @@ public final class GoalPlanner {
         }
         Phase.CatchUp catchUp = group.phase() instanceof Phase.Sealing sealing ? sealing.catchUp() : null;
         Member catchUpSource =
-                catchUp == null ? null : FailoverCatchUp.source(group, catchUp, lastReport, reports, timeouts);
+                catchUp == null ? null : FailoverCatchUp.source(group, catchUp, lastReport, reports, settings);
         if (catchUp != null && catchUpSource != null) {
             RoleGoal replica = new RoleGoal.Replica(
                     catchUpSource.address(),
@@ -243,7 +243,7 @@ public final class GoalPlanner {
 
     /** True if the member must send acks in any group, because a restart may have lost writes that it could not fetch otherwise. */
     private static boolean mayRefetchOwnWrites(Group group, ReceivedReport lastReport) {
-        return group.positionKind().refetchesOwnWritesWithAcks()
+        return group.protocol().refetchesOwnWritesWithAcks()
                 && lastReport.report().data().unconfirmedStart();
     }
 
@@ -260,9 +260,7 @@ public final class GoalPlanner {
      */
     private static String rebuildPosition(Group group, ReceivedReport lastReport, ReceivedReport primary) {
         Position fork = group.reusedBeyond(lastReport.report().member());
-        return fork != null
-                        && lastReport.report().positionKind() == group.positionKind()
-                        && fork.covers(lastReport.purged())
+        return fork != null && lastReport.report().protocol() == group.protocol() && fork.covers(lastReport.purged())
                 ? fork.intersect(primary.received()).toString()
                 : primary.report().received();
     }
@@ -274,7 +272,7 @@ public final class GoalPlanner {
      */
     private static boolean waitsForPromotion(Group group, ReceivedReport lastReport, @Nullable ReceivedReport primary) {
         return group.phase() instanceof Phase.Promoting
-                && group.positionKind().maxRequiredAcks() == 0
+                && group.protocol().maxRequiredAcks() == 0
                 && lastReport.report().sealedEpoch() == group.epoch()
                 && (primary == null || primary.report().writableEpoch() != group.epoch());
     }
@@ -299,7 +297,7 @@ public final class GoalPlanner {
             Map<String, ReceivedReport> reports,
             PositionHistory history,
             long term,
-            Timeouts timeouts) {
+            RuleSettings settings) {
         if (group.phase() instanceof Phase.Sealing) {
             return fencedGoal(term, group, "it is being replaced");
         }
@@ -318,17 +316,17 @@ public final class GoalPlanner {
             return new Goal(term, group.epoch(), new RoleGoal.Kill(), "a drill is in progress");
         }
         String targetPosition = group.phase() instanceof Phase.Promoting promoting ? promoting.targetPosition() : "";
-        int requiredAcks = requiredAcks(group, lastReport, reports, history, timeouts);
+        int requiredAcks = requiredAcks(group, lastReport, reports, history, settings);
         return new Goal(
                 term,
                 group.epoch(),
                 new RoleGoal.Primary(
                         targetPosition,
                         group.phase() instanceof Phase.Steady
-                                ? steadyLeaseMillis(group, lastReport.report(), timeouts)
-                                : timeouts.leaseMillis(),
+                                ? steadyLeaseMillis(group, lastReport.report(), settings)
+                                : settings.leaseMillis(),
                         requiredAcks,
-                        peers(group, reports, timeouts)),
+                        peers(group, reports, settings)),
                 "primary of epoch " + group.epoch());
     }
 
@@ -336,11 +334,11 @@ public final class GoalPlanner {
      * A failover of a group that is not lossless waits for the lease, so its primary gets the shortest that its agent
      * accepts. It needs the full one to outlast a leader election without peer leases.
      */
-    static long steadyLeaseMillis(Group group, MemberReport primary, Timeouts timeouts) {
+    static long steadyLeaseMillis(Group group, MemberReport primary, RuleSettings settings) {
         long requested = primary.peerLeaseStatus().requestedLeaseMillis();
         boolean shortened =
-                requested > 0 && !group.isLosslessByAcks() && timeouts.onQuorumLoss() == QuorumLossPolicy.PEER_LEASE;
-        return shortened ? Math.min(requested, timeouts.leaseMillis()) : timeouts.leaseMillis();
+                requested > 0 && !group.isLosslessByAcks() && settings.onQuorumLoss() == QuorumLossPolicy.PEER_LEASE;
+        return shortened ? Math.min(requested, settings.leaseMillis()) : settings.leaseMillis();
     }
 
     /** The primary's agent, if the replicas' probes of its host can start a failover. */
@@ -358,7 +356,7 @@ public final class GoalPlanner {
             ReceivedReport primary,
             Map<String, ReceivedReport> reports,
             PositionHistory history,
-            Timeouts timeouts) {
+            RuleSettings settings) {
         if (primary.hasAcksDrift(group)) {
             // Restore the setting only after the drift is logged; otherwise the lossless proof would rely on acks that
             // were not required.
@@ -367,7 +365,7 @@ public final class GoalPlanner {
         int desired = group.desiredAcks();
         int syncReplicas = primary.report().syncReplicas();
         if (primary.report().requiredAcks() < desired) {
-            syncReplicas = Math.min(syncReplicas, caughtUpReplicas(group, "", primary, reports, history, timeouts));
+            syncReplicas = Math.min(syncReplicas, caughtUpReplicas(group, "", primary, reports, history, settings));
         }
         // Lower only after the log does. Raise only with enough sync replicas, or every commit would block.
         return desired > group.requiredAcks() && syncReplicas >= desired ? desired : group.requiredAcks();
@@ -384,7 +382,7 @@ public final class GoalPlanner {
                         primary,
                         snapshot.reports(),
                         snapshot.positions(),
-                        snapshot.timeouts());
+                        snapshot.settings());
     }
 
     /** The number of replicas, except the named one, that are receiving from the primary and are nearly caught up. */
@@ -394,9 +392,9 @@ public final class GoalPlanner {
             ReceivedReport primary,
             Map<String, ReceivedReport> reports,
             PositionHistory history,
-            Timeouts timeouts) {
+            RuleSettings settings) {
         int count = 0;
-        long maxLagNanos = Timeouts.nanos(Math.max(MAX_LAG_MILLIS, timeouts.heartbeatTimeoutMillis()));
+        long maxLagNanos = Nanos.ofMillis(Math.max(MAX_LAG_MILLIS, settings.heartbeatTimeoutMillis()));
         for (Member replica : group.replicas()) {
             ReceivedReport lastReport = reports.get(replica.name());
             if (lastReport != null
@@ -404,7 +402,7 @@ public final class GoalPlanner {
                     && lastReport.report().state() == ServerState.RUNNING
                     && lastReport.report().receiving()
                     && primary.arrivedNanos() - lastReport.arrivedNanos()
-                            < Timeouts.nanos(timeouts.heartbeatTimeoutMillis())
+                            < Nanos.ofMillis(settings.heartbeatTimeoutMillis())
                     && history.caughtUpNanos(lastReport.received()) > primary.arrivedNanos() - maxLagNanos) {
                 count++;
             }
@@ -452,7 +450,7 @@ public final class GoalPlanner {
         String version = versionOf(reports.get(member));
         return donors(group, reports).stream()
                 .filter(donor ->
-                        ServerVersion.canRebuild(group.positionKind(), version, versionOf(reports.get(donor.name()))))
+                        ServerVersion.canRebuild(group.protocol(), version, versionOf(reports.get(donor.name()))))
                 .toList();
     }
 
@@ -485,8 +483,8 @@ public final class GoalPlanner {
     }
 
     /** The current lease peers, and those that become peers once the primary's agent has confirmed this list. */
-    private static PeerList peers(Group group, Map<String, ReceivedReport> reports, Timeouts timeouts) {
-        if (timeouts.onQuorumLoss() == QuorumLossPolicy.FENCE) {
+    private static PeerList peers(Group group, Map<String, ReceivedReport> reports, RuleSettings settings) {
+        if (settings.onQuorumLoss() == QuorumLossPolicy.FENCE) {
             return PeerList.NONE;
         }
         TreeSet<String> names = new TreeSet<>(group.desiredPeers());
@@ -523,7 +521,7 @@ public final class GoalPlanner {
         Member member = group.members().get(memberName);
         return member != null
                 && member.status() == MembershipStatus.OUT_OF_SYNC
-                && group.positionKind() == PositionKind.MYSQL_GTID;
+                && group.protocol() == ReplicationProtocol.MYSQL;
     }
 
     /**

@@ -33,7 +33,7 @@ final class IsolatedPrimaryRule {
                 shortfallNanos == Long.MAX_VALUE ? 0 : (snapshot.nowNanos() - shortfallNanos) / 1_000_000);
         String cause = "no replica is receiving data from " + group.primary() + ", whose commits have been blocked for "
                 + blockedMillis + " ms";
-        int timeoutMillis = snapshot.timeouts().waits().syncReplicaTimeoutMillis();
+        int timeoutMillis = snapshot.settings().waits().syncReplicaTimeoutMillis();
         if (blockedMillis < timeoutMillis) {
             return new Skip(cause + "; the timeout is " + timeoutMillis + " ms");
         }

@@ -4,8 +4,8 @@ import java.util.List;
 import org.haarbiter.common.model.ConnectivityFailure;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
-import org.haarbiter.master.core.observed.Timeouts;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Phase;
 import org.jspecify.annotations.Nullable;
@@ -39,7 +39,7 @@ final class IsolationCheck {
         return replicas.size() >= 2
                 && replicas.stream()
                         .allMatch(replica ->
-                                !replica.receiving() || Timeouts.nanos(replica.sourceLastSeenMillis()) >= timeoutNanos);
+                                !replica.receiving() || Nanos.ofMillis(replica.sourceLastSeenMillis()) >= timeoutNanos);
     }
 
     static List<MemberReport> replicas(GroupSnapshot snapshot) {

@@ -10,8 +10,8 @@ import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ShardStatus;
 import org.haarbiter.common.model.TargetRole;
 import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
-import org.haarbiter.master.core.observed.Timeouts;
 import org.haarbiter.master.core.rules.Verdict.Block;
 import org.haarbiter.master.core.rules.Verdict.Skip;
 import org.haarbiter.master.core.state.Phase;
@@ -70,7 +70,7 @@ final class LeasedShardRules {
                 ? new Block(unfenced)
                 : startElection(RedisClusterSnapshot.of(snapshot), candidate, TargetRole.ELECT, "");
         // A fenced primary must not wait indefinitely.
-        return verdict instanceof Block block && snapshot.phaseNanos() >= Timeouts.nanos(ELECTION_TIMEOUT_MILLIS)
+        return verdict instanceof Block block && snapshot.phaseNanos() >= Nanos.ofMillis(ELECTION_TIMEOUT_MILLIS)
                 ? ShardElections.abort(snapshot, block.reason())
                 : verdict;
     }
@@ -105,7 +105,7 @@ final class LeasedShardRules {
                     "the outcome of the election is unknown until candidate " + candidate + " reports again",
                     ShardElections.takeover(snapshot));
         }
-        if (snapshot.phaseNanos() < Timeouts.nanos(ELECTION_TIMEOUT_MILLIS)) {
+        if (snapshot.phaseNanos() < Nanos.ofMillis(ELECTION_TIMEOUT_MILLIS)) {
             return new Block("waiting for Redis Cluster to promote " + candidate);
         }
 

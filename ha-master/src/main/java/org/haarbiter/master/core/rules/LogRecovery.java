@@ -11,8 +11,8 @@ import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.TargetRole;
 import org.haarbiter.master.core.observed.EpochReports;
 import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
-import org.haarbiter.master.core.observed.Timeouts;
 import org.haarbiter.master.core.rules.Verdict.Block;
 import org.haarbiter.master.core.rules.Verdict.Skip;
 import org.haarbiter.master.core.state.Group;
@@ -61,8 +61,8 @@ public final class LogRecovery {
         }
         // A primary that is still writable after this time has a lease from all its peers.
         long settleNanos = 2
-                * Timeouts.nanos(Math.max(
-                        snapshot.timeouts().leaseMillis(), snapshot.timeouts().heartbeatTimeoutMillis()));
+                * Nanos.ofMillis(Math.max(
+                        snapshot.settings().leaseMillis(), snapshot.settings().heartbeatTimeoutMillis()));
         long sinceNanos =
                 Math.max(epochs.lastChangeNanos(group), snapshot.leadership().listeningSinceNanos());
         if (snapshot.nowNanos() - sinceNanos < settleNanos) {

@@ -131,7 +131,7 @@ final class LosslessProof {
         ReceivedReport lastCandidate = snapshot.reportOf(group.primary());
         // Even after a restart, the position of a MySQL or MariaDB server shows whether it has all required
         // transactions.
-        boolean positionsConclusive = group.positionKind().gtidBased();
+        boolean positionsConclusive = group.protocol().gtidBased();
         List<ReceivedReport> complete = new ArrayList<>();
         for (Member member : group.members().values()) {
             ReceivedReport lastReport = snapshot.reportOf(member.name());
@@ -173,7 +173,7 @@ final class LosslessProof {
      */
     static @Nullable ReceivedReport mostAdvancedOfAll(GroupSnapshot snapshot, Phase.Sealing sealing) {
         Group group = snapshot.adopted();
-        if (group.positionKind().resyncsAutomatically()) {
+        if (group.protocol().resyncsAutomatically()) {
             return null;
         }
         List<ReceivedReport> all = new ArrayList<>();
@@ -231,7 +231,7 @@ final class LosslessProof {
      * overwrite them.
      */
     static boolean unsealedMayBeAhead(Group group, List<ReceivedReport> sealed) {
-        return group.positionKind().resyncsAutomatically()
+        return group.protocol().resyncsAutomatically()
                 && sealed.size() < group.replicas().size();
     }
 
@@ -254,7 +254,7 @@ final class LosslessProof {
                 text.append(
                         "; " + member + " has less data than it reported before, as after a restore from a snapshot");
             } else if (lastReport.data().missedMark() != null
-                    && group.positionKind().keepsRelayLog()) {
+                    && group.protocol().keepsRelayLog()) {
                 text.append("; " + member + " has lost transactions from its relay log");
             } else if (member.equals(group.primary())
                     && LosslessProof.needsReplicasProof(group, lastReport)

@@ -197,7 +197,7 @@ final class MembershipRules {
                     // The probe must be later than the override: an earlier seal may have had another cause.
                     || !snapshot.probedAfter(
                             Math.max(
-                                    snapshot.timestamps().overridesSinceNanos(),
+                                    snapshot.observations().overridesSinceNanos(),
                                     snapshot.leadership().leaderSinceNanos()),
                             lastReport)
                     || lastReport.report().fencedEpoch() != group.epoch()
@@ -239,7 +239,7 @@ final class MembershipRules {
                     || report.member().equals(group.primary())
                     || !snapshot.isInState(ServerState.RUNNING, report.member())
                     || report.writable()
-                    || report.positionKind() != group.positionKind()) {
+                    || report.protocol() != group.protocol()) {
                 continue;
             }
             if (group.isOutOfService(report.member())) {
@@ -323,8 +323,8 @@ final class MembershipRules {
             GroupSnapshot snapshot, Member member, ReceivedReport lastReport, ReceivedReport primary) {
         long goalSentNanos = Math.max(
                 Math.max(
-                        snapshot.timestamps().overridesSinceNanos(),
-                        snapshot.timestamps().phaseSinceNanos()),
+                        snapshot.observations().overridesSinceNanos(),
+                        snapshot.observations().phaseSinceNanos()),
                 Math.max(
                         snapshot.leadership().leaderSinceNanos(),
                         primary.since().writableNanos()));
@@ -334,7 +334,7 @@ final class MembershipRules {
 
     /** The reason why a flapping member must wait before it rejoins; null if it need not. */
     static @Nullable String backoffReason(GroupSnapshot snapshot, String name) {
-        Long rejoinNanos = snapshot.timestamps().nextRejoinNanos().get(name);
+        Long rejoinNanos = snapshot.observations().nextRejoinNanos().get(name);
         return rejoinNanos == null || rejoinNanos - snapshot.nowNanos() <= 0
                 ? null
                 : name + " is flapping: it may rejoin in "
@@ -391,7 +391,7 @@ final class MembershipRules {
     static Verdict checkResync(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
         ReceivedReport primary = snapshot.healthyPrimary();
-        if (!group.positionKind().resyncsAutomatically() || primary == null) {
+        if (!group.protocol().resyncsAutomatically() || primary == null) {
             return new Skip("automatic resync does not apply");
         }
         if (group.policy().rebuild() == RebuildPolicy.MANUAL) {

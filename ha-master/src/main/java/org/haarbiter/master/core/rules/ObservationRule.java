@@ -2,9 +2,9 @@ package org.haarbiter.master.core.rules;
 
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ObservedPrimary;
 import org.haarbiter.master.core.observed.ReceivedReport;
-import org.haarbiter.master.core.observed.Timeouts;
 import org.haarbiter.master.core.rules.Verdict.Block;
 import org.haarbiter.master.core.rules.Verdict.Fire;
 import org.haarbiter.master.core.state.FleetEntries;
@@ -22,7 +22,7 @@ public final class ObservationRule {
         // log.
         boolean recorded = primary.healthyNanos()
                 < primary.failureRecordedNanos()
-                        + Timeouts.nanos(snapshot.timeouts().heartbeatTimeoutMillis());
+                        + Nanos.ofMillis(snapshot.settings().heartbeatTimeoutMillis());
         String failure = recorded ? null : failure(snapshot, primary.member());
         if (failure == null) {
             return new Block(OBSERVED, remedy(snapshot));
@@ -61,7 +61,7 @@ public final class ObservationRule {
         boolean replicaReports = false;
         for (ReceivedReport replica : snapshot.reports().values()) {
             if (snapshot.isInState(ServerState.RUNNING, replica.report().member())) {
-                if (!replica.report().positionKind().streamed()
+                if (!replica.report().protocol().streamed()
                         && PrimaryUnreachableRule.isInContactWithSource(snapshot, replica.report(), member)) {
                     return null;
                 }

@@ -24,7 +24,7 @@ final class PeerLeaseRule {
         // The first list can be logged immediately: no primary uses a list before the log has one, and every later goal
         // includes these peers.
         boolean firstList = group.peers().isEmpty()
-                && snapshot.timeouts().onQuorumLoss() == QuorumLossPolicy.PEER_LEASE
+                && snapshot.settings().onQuorumLoss() == QuorumLossPolicy.PEER_LEASE
                 && desiredPeers.stream().allMatch(snapshot::acceptsPeerRequests);
         if (!firstList && snapshot.replicasAttaching()) {
             return new Skip("waiting for replicas to attach to " + group.primary());

@@ -12,7 +12,7 @@ final class PositionComparison {
 
     /** The sealed members that have all transactions of the others. */
     static List<ReceivedReport> mostAdvanced(GroupSnapshot snapshot, List<ReceivedReport> sealed) {
-        if (!snapshot.adopted().positionKind().resyncsAutomatically()) {
+        if (!snapshot.adopted().protocol().resyncsAutomatically()) {
             return covering(snapshot, sealed, sealed);
         }
         List<ReceivedReport> complete = sealed.stream()

@@ -48,7 +48,7 @@ final class PrimaryFailureRules {
         return primary == null
                         || primary.data().isValid()
                         // The agent of a MySQL or MariaDB server may have fenced it already.
-                        || !(group.positionKind().gtidBased()
+                        || !(group.protocol().gtidBased()
                                 ? !primary.wasRestarted(group)
                                 : primary.report().writableEpoch() == group.epoch())
                 ? new Skip("the log of " + group.primary() + " was not reset or closed")
@@ -68,7 +68,7 @@ final class PrimaryFailureRules {
         HighWaterMarks.Mark mark = primary.data().missedMark();
         return mark != null
                 && primary.data().lostAppliedTransactions()
-                && !snapshot.adopted().positionKind().streamed()
+                && !snapshot.adopted().protocol().streamed()
                 && primary.report().writableEpoch() == snapshot.adopted().epoch()
                 && snapshot.probedAfter(mark.arrivedNanos(), primary);
     }

@@ -4,8 +4,8 @@ import java.util.ArrayList;
 import java.util.List;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
-import org.haarbiter.master.core.observed.Timeouts;
 import org.haarbiter.master.core.rules.Verdict.Block;
 import org.haarbiter.master.core.rules.Verdict.Skip;
 import org.haarbiter.master.core.state.Durability;
@@ -19,7 +19,7 @@ final class PrimaryUnreachableRule {
     private static final int MIN_PROBING_REPLICAS = 2;
 
     /** A heartbeat is overdue after this time, which is just over the default interval, or a tenth more than its longest recent gap. */
-    private static final long MIN_HEARTBEAT_GAP_NANOS = Timeouts.nanos(300);
+    private static final long MIN_HEARTBEAT_GAP_NANOS = Nanos.ofMillis(300);
 
     static Verdict check(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
@@ -52,7 +52,7 @@ final class PrimaryUnreachableRule {
         for (Member replica : snapshot.reachableReplicas()) {
             ReceivedReport lastReport = snapshot.reports().get(replica.name());
             // A stream consumer does not receive from the primary.
-            if (lastReport == null || group.positionKind().streamed()) {
+            if (lastReport == null || group.protocol().streamed()) {
                 continue;
             }
             MemberReport report = lastReport.report();
@@ -124,6 +124,6 @@ final class PrimaryUnreachableRule {
     static boolean isInContactWithSource(GroupSnapshot snapshot, MemberReport replica, String primary) {
         return replica.receiving()
                 && replica.sourceLastSeenMillis() >= 0
-                && Timeouts.nanos(replica.sourceLastSeenMillis()) < snapshot.heartbeatTimeoutNanos(primary);
+                && Nanos.ofMillis(replica.sourceLastSeenMillis()) < snapshot.heartbeatTimeoutNanos(primary);
     }
 }

@@ -33,7 +33,7 @@ final class PromotionRules {
         long writableAtMillis = snapshot.timestampMillis() - (snapshot.nowNanos() - writableNanos) / 1_000_000;
         return new Fire(
                 new SwitchCompleted(
-                        group.name(), group.epoch(), snapshot.timestamps().phaseMicros(), writableAtMillis),
+                        group.name(), group.epoch(), snapshot.observations().phaseMicros(), writableAtMillis),
                 group.primary() + " is writable");
     }
 

@@ -14,9 +14,9 @@ import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.RebuildLimits;
 import org.haarbiter.master.core.observed.ReceivedReport;
-import org.haarbiter.master.core.observed.Timeouts;
 import org.haarbiter.master.core.rules.Verdict.Fire;
 import org.haarbiter.master.core.rules.Verdict.Skip;
 import org.haarbiter.master.core.state.AutoRebuild;
@@ -70,7 +70,7 @@ public final class RebuildRules {
         Group group = snapshot.adopted();
         if (!isEnabled(group)) {
             return new Skip(
-                    group.positionKind().gtidBased()
+                    group.protocol().gtidBased()
                             ? "the rebuild policy is manual"
                             : "it applies only to MySQL and MariaDB");
         }
@@ -86,7 +86,7 @@ public final class RebuildRules {
             }
             String reason = waitReason(snapshot, member);
             if (reason == null) {
-                RebuildLimits limits = snapshot.timeouts().rebuilds();
+                RebuildLimits limits = snapshot.settings().rebuilds();
                 String donor = donors(snapshot, member).get(0).name();
                 return new Fire(
                         new RebuildStarted(
@@ -111,7 +111,7 @@ public final class RebuildRules {
     /** True if these rules rebuild the group's members. */
     public static boolean isEnabled(Group group) {
         return group.policy().rebuild() == RebuildPolicy.AUTOMATIC
-                && group.positionKind().gtidBased();
+                && group.protocol().gtidBased();
     }
 
     /** Why an out-of-sync member cannot rejoin without a rebuild; null if it can, or if that is unknown. */
@@ -243,7 +243,7 @@ public final class RebuildRules {
         };
         // Transactions of the primary look errant until they are acknowledged and it has reported them.
         long settledNanos =
-                lastChangeNanos(lastReport) + Timeouts.nanos(snapshot.timeouts().heartbeatTimeoutMillis());
+                lastChangeNanos(lastReport) + Nanos.ofMillis(snapshot.settings().heartbeatTimeoutMillis());
         return isFinal && snapshot.probedAfter(settledNanos, primary) ? null : "its position is not final yet";
     }
 
@@ -255,19 +255,19 @@ public final class RebuildRules {
     private static long goalChangedNanos(GroupSnapshot snapshot) {
         return Math.max(
                 Math.max(
-                        snapshot.timestamps().overridesSinceNanos(),
-                        snapshot.timestamps().phaseSinceNanos()),
+                        snapshot.observations().overridesSinceNanos(),
+                        snapshot.observations().phaseSinceNanos()),
                 snapshot.leadership().leaderSinceNanos());
     }
 
     private static @Nullable String backoffReason(GroupSnapshot snapshot, Member member) {
         AutoRebuild last = member.autoRebuild();
         if (last != null) {
-            long backoffMillis = snapshot.timeouts().rebuilds().backoffMillis(last.failures());
+            long backoffMillis = snapshot.settings().rebuilds().backoffMillis(last.failures());
             long retryAtMillis = last.failedAtMillis() + backoffMillis;
             // Use both clocks: a wall clock that was set back would prolong the wait, but a new leader has no other.
             if (snapshot.timestampMillis() < retryAtMillis
-                    && snapshot.nowNanos() - goalChangedNanos(snapshot) < Timeouts.nanos(backoffMillis)) {
+                    && snapshot.nowNanos() - goalChangedNanos(snapshot) < Nanos.ofMillis(backoffMillis)) {
                 return last.failures() + " attempt(s) failed, and the next is due at "
                         + Instant.ofEpochSecond(retryAtMillis / 1_000);
             }
@@ -327,7 +327,7 @@ public final class RebuildRules {
     /** Why the group must wait for the rebuilds of other groups; null if a slot is free for it. */
     private static @Nullable String queuedReason(GroupSnapshot snapshot, Predicate<GroupSnapshot> isBlocked) {
         int inUse = AutoRebuild.slotsInUse(snapshot.state()) - abandonedSlots(snapshot);
-        int free = snapshot.timeouts().rebuilds().maxConcurrent() - inUse;
+        int free = snapshot.settings().rebuilds().maxConcurrent() - inUse;
         if (free <= 0) {
             return "the rebuild is queued: " + inUse
                     + " automatic rebuild(s) are running, which is the concurrency limit";
@@ -463,7 +463,7 @@ public final class RebuildRules {
     }
 
     private static long stallNanos(GroupSnapshot snapshot) {
-        return STALL_TIMEOUTS * Timeouts.nanos(snapshot.timeouts().heartbeatTimeoutMillis());
+        return STALL_TIMEOUTS * Nanos.ofMillis(snapshot.settings().heartbeatTimeoutMillis());
     }
 
     private static @Nullable Problem find(MemberReport report, ProblemCode code) {

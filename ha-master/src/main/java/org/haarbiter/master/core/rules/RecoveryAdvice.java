@@ -88,7 +88,7 @@ final class RecoveryAdvice {
             candidates.removeIf(lastReport -> lastReport.hasReusedGtids(group));
         }
         // With these engines, a restarted server's position is not comparable with the others'.
-        boolean incomparable = group != null && group.positionKind().resyncsAutomatically() && !candidates.isEmpty();
+        boolean incomparable = group != null && group.protocol().resyncsAutomatically() && !candidates.isEmpty();
         ReceivedReport newest = null;
         for (ReceivedReport lastReport :
                 incomparable ? PositionComparison.withLeastLoss(snapshot, candidates) : candidates) {
@@ -98,7 +98,7 @@ final class RecoveryAdvice {
     }
 
     private static boolean isAhead(ReceivedReport member, ReceivedReport other) {
-        return member.report().positionKind() == other.report().positionKind()
+        return member.report().protocol() == other.report().protocol()
                 && member.received().covers(other.received())
                 && !other.received().covers(member.received());
     }

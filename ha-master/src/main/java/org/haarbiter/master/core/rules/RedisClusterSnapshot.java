@@ -32,7 +32,7 @@ record RedisClusterSnapshot(GroupSnapshot own, int primaries, List<GroupSnapshot
         List<GroupSnapshot> others = new ArrayList<>();
         for (Group group : own.state().groups().values()) {
             if (status == null
-                    || !group.positionKind().electsPrimary()
+                    || !group.protocol().electsPrimary()
                     || group.name().equals(own.name())) {
                 continue;
             }
@@ -124,7 +124,7 @@ record RedisClusterSnapshot(GroupSnapshot own, int primaries, List<GroupSnapshot
     String takeoverBlocker(ShardStatus status) {
         long leased = 1
                 + others.stream()
-                        .filter(other -> other.adopted().positionKind().usesLeases())
+                        .filter(other -> other.adopted().protocol().usesLeases())
                         .count();
         if (leased < primaries) {
             return "only " + leased + " of the " + primaries + " shards are known to be adopted with leases";

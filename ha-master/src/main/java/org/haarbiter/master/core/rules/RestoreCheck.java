@@ -3,8 +3,8 @@ package org.haarbiter.master.core.rules;
 import java.util.List;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
-import org.haarbiter.master.core.observed.Timeouts;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.jspecify.annotations.Nullable;
@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
 /** Decides whether a restarted member may have been restored from a snapshot, which its own agent cannot detect. Stateless. */
 final class RestoreCheck {
     /** Servers that were restarted together are expected to return within this time of each other. */
-    static final long RESTART_WINDOW_NANOS = Timeouts.nanos(10_000);
+    static final long RESTART_WINDOW_NANOS = Nanos.ofMillis(10_000);
 
     private RestoreCheck() {}
 

@@ -112,7 +112,7 @@ public enum Rule {
             PrimaryFailureRules::checkReset),
     PRIMARY_UNREACHABLE(
             "When the primary is unreachable from both the masters and its replicas, a replica is promoted. A lossless group does not wait for the heartbeat timeout if the primary's host responds to no probe from its replicas.",
-            snapshot -> snapshot.adopted().positionKind().usesLeases()
+            snapshot -> snapshot.adopted().protocol().usesLeases()
                     ? PrimaryUnreachableRule.check(snapshot)
                     : ShardRules.checkUnreachable(snapshot)),
     PRIMARY_ISOLATED(
@@ -136,7 +136,7 @@ public enum Rule {
             MembershipRules::checkOutOfSync),
     MEMBER_JOINS(
             "A fenced member joins as a replica, unless it missed a switch and has errant transactions. A flapping member waits up to 20 s each time.",
-            snapshot -> snapshot.adopted().positionKind().electsPrimary()
+            snapshot -> snapshot.adopted().protocol().electsPrimary()
                     ? ShardRules.checkJoin(snapshot)
                     : MembershipRules.checkJoin(snapshot)),
     MEMBER_RESYNC(
@@ -199,10 +199,10 @@ public enum Rule {
 
     /** The rule's verdict, a pure function of the snapshot. Every rule but {@link #ADOPT} needs an adopted group. */
     public Verdict check(GroupSnapshot snapshot) {
-        if (scope == Scope.NOT_SHARDS && snapshot.adopted().positionKind().electsPrimary()) {
+        if (scope == Scope.NOT_SHARDS && snapshot.adopted().protocol().electsPrimary()) {
             return new Skip("it does not apply to a Redis Cluster shard");
         }
-        if (scope == Scope.WITH_LEASES && !snapshot.adopted().positionKind().usesLeases()) {
+        if (scope == Scope.WITH_LEASES && !snapshot.adopted().protocol().usesLeases()) {
             return new Skip("it does not apply to a Redis Cluster shard without leases");
         }
         return check.apply(snapshot);

@@ -8,8 +8,9 @@ import org.haarbiter.common.model.Proof;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
-import org.haarbiter.master.core.observed.Timeouts;
+import org.haarbiter.master.core.observed.RuleSettings;
 import org.haarbiter.master.core.rules.Verdict.Fire;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
@@ -34,11 +35,11 @@ record Selection(GroupSnapshot snapshot, Phase.Sealing sealing, List<ReceivedRep
         String target = original.target();
         Phase.CatchUp catchUp = original.catchUp();
         long targetMillis = catchUp == null
-                ? snapshot.timeouts().waits().drainTimeoutMillis()
+                ? snapshot.settings().waits().drainTimeoutMillis()
                 : group.policy().promotion().catchUpTimeoutMillis();
         boolean targetTimedOut = target != null
                 && !(original.acceptDataLoss() && snapshot.isInState(ServerState.RUNNING, target))
-                && snapshot.phaseNanos() >= Timeouts.nanos(targetMillis);
+                && snapshot.phaseNanos() >= Nanos.ofMillis(targetMillis);
         List<ReceivedReport> sealed = new ArrayList<>();
         List<String> unsealed = new ArrayList<>();
         for (Member replica : group.replicas()) {
@@ -114,16 +115,16 @@ record Selection(GroupSnapshot snapshot, Phase.Sealing sealing, List<ReceivedRep
      */
     boolean requiresOtherPrimary() {
         boolean sealPending = !unsealed.isEmpty();
-        Timeouts timeouts = snapshot.timeouts();
+        RuleSettings settings = snapshot.settings();
         if (sealing.trigger() == Trigger.PRIMARY_ISOLATED) {
-            return sealPending && snapshot.phaseNanos() < Timeouts.nanos(IsolationCheck.CONFIRMATION_MILLIS);
+            return sealPending && snapshot.phaseNanos() < Nanos.ofMillis(IsolationCheck.CONFIRMATION_MILLIS);
         }
         int timeoutMillis = Math.max(
-                timeouts.heartbeatTimeoutMillis(),
-                sealPending ? timeouts.waits().drainTimeoutMillis() : 0);
+                settings.heartbeatTimeoutMillis(),
+                sealPending ? settings.waits().drainTimeoutMillis() : 0);
         return sealing.trigger() == Trigger.MANUAL
                 && sealing.target() == null
-                && snapshot.phaseNanos() < Timeouts.nanos(timeoutMillis);
+                && snapshot.phaseNanos() < Nanos.ofMillis(timeoutMillis);
     }
 
     String noCandidateReason() {

@@ -34,7 +34,7 @@ final class SelectionEntry {
         // positions count. A restarted SQL server may have been restored unnoticed.
         boolean primaryKeepsAll = candidate.report().member().equals(group.primary())
                 && targetPosition.covers(candidate.received())
-                && !(group.positionKind().gtidBased() && candidate.wasRestarted(group))
+                && !(group.protocol().gtidBased() && candidate.wasRestarted(group))
                 && (candidate.data().isComplete()
                         || candidate.report().eligibility().lostMillis() == 0);
         if (primaryKeepsAll || group.phase() instanceof Phase.Draining) {
@@ -60,7 +60,7 @@ final class SelectionEntry {
                         targetPosition.toString(),
                         compatible,
                         explained,
-                        snapshot.timestamps().phaseMicros(),
+                        snapshot.observations().phaseMicros(),
                         snapshot.evidence(),
                         snapshot.timestampMillis()),
                 candidate.report().member() + " is selected: " + explained.explanation());
@@ -69,7 +69,7 @@ final class SelectionEntry {
     /** Corrects which members are compatible with a candidate. One that was catching up may have more than it has reported. */
     private static void updateCompatible(
             Group group, Phase.CatchUp catchUp, Position candidate, SortedSet<String> compatible) {
-        if (candidate.covers(group.positionKind().parse(catchUp.position()))) {
+        if (candidate.covers(group.protocol().parse(catchUp.position()))) {
             compatible.addAll(catchUp.replicas());
         } else {
             compatible.removeAll(catchUp.replicas());

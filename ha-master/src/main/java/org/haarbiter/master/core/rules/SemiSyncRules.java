@@ -6,8 +6,8 @@ import org.haarbiter.common.model.ServerState;
 import org.haarbiter.master.core.observed.CommitBarrier;
 import org.haarbiter.master.core.observed.EligibilityCheck;
 import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
-import org.haarbiter.master.core.observed.Timeouts;
 import org.haarbiter.master.core.rules.Verdict.Fire;
 import org.haarbiter.master.core.rules.Verdict.Skip;
 import org.haarbiter.master.core.state.Durability;
@@ -31,10 +31,10 @@ final class SemiSyncRules {
             return new Skip("commits are not known to wait for acks");
         }
         MemberReport report = primary.report();
-        long timeoutNanos = Timeouts.nanos(snapshot.timeouts().waits().syncReplicaTimeoutMillis());
+        long timeoutNanos = Nanos.ofMillis(snapshot.settings().waits().syncReplicaTimeoutMillis());
         boolean tooFew = report.syncReplicas() < required;
         long shortfallNanos = tooFew ? snapshot.nowNanos() - primary.since().acksShortfallNanos() : 0;
-        long waitedNanos = Timeouts.nanos(Math.max(0, report.waitingMillis()));
+        long waitedNanos = Nanos.ofMillis(Math.max(0, report.waitingMillis()));
         if (!tooFew && waitedNanos == 0) {
             return new Skip(report.syncReplicas() + " sync replica(s) attached, " + required + " required");
         }
@@ -55,7 +55,7 @@ final class SemiSyncRules {
                 && (snapshot.nowNanos() - primary.since().requiredAcksNanos() < timeoutNanos
                         || Math.max(shortfallNanos, waitedNanos) < timeoutNanos)) {
             return new Skip(
-                    evidence + "; the timeout is " + snapshot.timeouts().waits().syncReplicaTimeoutMillis() + " ms");
+                    evidence + "; the timeout is " + snapshot.settings().waits().syncReplicaTimeoutMillis() + " ms");
         }
         // An attached replica that sends no acks is no better than a missing one.
         int remaining = Math.max(0, Math.min(report.syncReplicas(), required - 1));
@@ -84,7 +84,7 @@ final class SemiSyncRules {
         return new Fire(
                 new RequiredAcksChanged(
                         group.name(), group.epoch(), requiredAcks, evidence, snapshot.timestampMillis()),
-                group.positionKind().describeAcks(requiredAcks) + " now: " + evidence);
+                group.protocol().describeAcks(requiredAcks) + " now: " + evidence);
     }
 
     /** {@link Rule#ACKS_DRIFTED}. */
@@ -112,7 +112,7 @@ final class SemiSyncRules {
                         desired,
                         group.durability() == Durability.LOSSLESS
                                 ? "the group has " + group.replicas().size() + " replicas"
-                                : "the group is " + group.policy().describe(group.positionKind()))
+                                : "the group is " + group.policy().describe(group.protocol()))
                 : new Skip("the required acks do not exceed the desired acks");
     }
 
@@ -124,19 +124,19 @@ final class SemiSyncRules {
                 || primary.report().writableEpoch() != group.epoch()
                 || primary.report().requiredAcks() <= group.requiredAcks()
                 || group.desiredAcks() <= group.requiredAcks()) {
-            return new Skip(group.positionKind().describeAcks(group.requiredAcks()));
+            return new Skip(group.protocol().describeAcks(group.requiredAcks()));
         }
         int targetAcks = Math.min(primary.report().requiredAcks(), group.desiredAcks());
         // An agent that was told to lower the acks may still do so, until it probes after a later response.
         long goalSentNanos = Math.max(
-                snapshot.timestamps().acksLoweredNanos() + 1,
+                snapshot.observations().acksLoweredNanos() + 1,
                 snapshot.leadership().leaderSinceNanos());
         if (!snapshot.probedAfter(goalSentNanos, primary)) {
             return new Skip(group.primary() + " is not yet known to have applied its latest goal");
         }
         // The report of a long-delayed heartbeat is stale: the setting may have been changed again since.
         if (snapshot.nowNanos() - primary.probedNanos()
-                > Timeouts.nanos(snapshot.timeouts().heartbeatTimeoutMillis())) {
+                > Nanos.ofMillis(snapshot.settings().heartbeatTimeoutMillis())) {
             return new Skip("the latest probe of " + group.primary() + " is too old");
         }
         // Earlier commits may have waited for fewer acks, so the new number of replicas must have received them too.

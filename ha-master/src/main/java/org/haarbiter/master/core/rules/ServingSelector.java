@@ -10,8 +10,8 @@ import org.haarbiter.common.model.ClusterNode;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
-import org.haarbiter.master.core.observed.Timeouts;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.ServingMembers;
@@ -36,7 +36,7 @@ public final class ServingSelector {
         Group group = snapshot.adopted();
         TreeMap<String, SortedSet<String>> hosts = new TreeMap<>();
         for (String member : group.members().keySet()) {
-            SortedSet<String> addresses = group.positionKind().streamed()
+            SortedSet<String> addresses = group.protocol().streamed()
                     ? nodeHosts(snapshot, member, !group.phase().isSelectingCandidate() && mayMove.test(member))
                     : resolvedHosts(group, member, mayMove.test(member), resolved);
             if (!addresses.isEmpty()) {
@@ -89,16 +89,16 @@ public final class ServingSelector {
                 && !repointing
                 && (caughtUpNanos < lastReport.since().sourceNanos()
                         || !isWithin(
-                                snapshot, caughtUpNanos, snapshot.timeouts().readMaxLagMillis()))) {
+                                snapshot, caughtUpNanos, snapshot.settings().readMaxLagMillis()))) {
             return false;
         }
         // A replica whose replication is being reconfigured, as every replica's is on adoption, is still up to date.
         replicates |= wasHealthy
-                && isWithin(snapshot, caughtUpNanos, snapshot.timeouts().heartbeatTimeoutMillis());
+                && isWithin(snapshot, caughtUpNanos, snapshot.settings().heartbeatTimeoutMillis());
         // Hysteresis: a replica that fell behind returns only at half the maximum lag, or it would flap.
         int maxLagMillis = wasHealthy
-                ? snapshot.timeouts().readMaxLagMillis()
-                : snapshot.timeouts().readMaxLagMillis() / 2;
+                ? snapshot.settings().readMaxLagMillis()
+                : snapshot.settings().readMaxLagMillis() / 2;
         return (repointing || replicates) && lastReport.report().lagMillis() <= maxLagMillis;
     }
 
@@ -109,14 +109,14 @@ public final class ServingSelector {
      */
     private static long caughtUpNanos(GroupSnapshot snapshot, ReceivedReport lastReport) {
         if (snapshot.positions().newest() == null
-                || snapshot.adopted().positionKind().streamed()) {
+                || snapshot.adopted().protocol().streamed()) {
             return lastReport.isReplicating() ? snapshot.nowNanos() : Long.MIN_VALUE;
         }
         return snapshot.positions().caughtUpNanos(lastReport.applied());
     }
 
     private static boolean isWithin(GroupSnapshot snapshot, long caughtUpNanos, int maxMillis) {
-        return caughtUpNanos != Long.MIN_VALUE && snapshot.nowNanos() - caughtUpNanos <= Timeouts.nanos(maxMillis);
+        return caughtUpNanos != Long.MIN_VALUE && snapshot.nowNanos() - caughtUpNanos <= Nanos.ofMillis(maxMillis);
     }
 
     private static boolean isReplica(Group group, String member) {

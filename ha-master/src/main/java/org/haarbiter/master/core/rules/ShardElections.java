@@ -12,8 +12,8 @@ import org.haarbiter.common.model.ShardStatus;
 import org.haarbiter.common.model.TargetRole;
 import org.haarbiter.master.core.observed.EligibilityCheck;
 import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
-import org.haarbiter.master.core.observed.Timeouts;
 import org.haarbiter.master.core.rules.Verdict.Block;
 import org.haarbiter.master.core.rules.Verdict.Fire;
 import org.haarbiter.master.core.state.Group;
@@ -26,12 +26,12 @@ import org.jspecify.annotations.Nullable;
 /** The steps of an election in a Redis Cluster shard that are the same with and without leases. Stateless. */
 public final class ShardElections {
     /** How often a shard that waits for another shard's election is evaluated. */
-    private static final long QUEUE_POLL_NANOS = Timeouts.nanos(10);
+    private static final long QUEUE_POLL_NANOS = Nanos.ofMillis(10);
 
     private ShardElections() {}
 
     static boolean isLeased(GroupSnapshot snapshot) {
-        return snapshot.adopted().positionKind().usesLeases();
+        return snapshot.adopted().protocol().usesLeases();
     }
 
     /** True if the report proves that the server accepts no writes. A server that is only loading may finish at any moment. */
@@ -89,8 +89,8 @@ public final class ShardElections {
     static Verdict selectCandidate(GroupSnapshot snapshot, Phase.Sealing sealing, Function<String, Verdict> elect) {
         Group group = snapshot.adopted();
         boolean leased = isLeased(snapshot);
-        int hookMillis = snapshot.timeouts().hooks().failoverMillis();
-        if (snapshot.timestamps().hookVeto() == null && snapshot.phaseNanos() < Timeouts.nanos(hookMillis)) {
+        int hookMillis = snapshot.settings().hooks().failoverMillis();
+        if (snapshot.observations().hookVeto() == null && snapshot.phaseNanos() < Nanos.ofMillis(hookMillis)) {
             return new Block("waiting up to " + hookMillis + " ms for the pre-switch hook");
         }
 
@@ -104,7 +104,7 @@ public final class ShardElections {
             if (lastReport.report().sealedEpoch() != group.epoch()
                     && ((!sealing.acceptDataLoss() && !leased)
                             || snapshot.phaseNanos()
-                                    < Timeouts.nanos(snapshot.timeouts().heartbeatTimeoutMillis()))) {
+                                    < Nanos.ofMillis(snapshot.settings().heartbeatTimeoutMillis()))) {
                 return new Block("waiting for " + member.name() + " to lose its connection to " + group.primary());
             }
             replicas.add(lastReport);

@@ -6,8 +6,9 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.PeerList;
 import org.haarbiter.common.model.RoleGoal;
 import org.haarbiter.common.model.TargetRole;
+import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
-import org.haarbiter.master.core.observed.Timeouts;
+import org.haarbiter.master.core.observed.RuleSettings;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Phase;
 
@@ -17,7 +18,11 @@ final class ShardGoalPlanner {
 
     /** The goal of a shard's member, other than a primary with leases. */
     static Goal goal(
-            Group group, ReceivedReport lastReport, Map<String, ReceivedReport> reports, long term, Timeouts timeouts) {
+            Group group,
+            ReceivedReport lastReport,
+            Map<String, ReceivedReport> reports,
+            long term,
+            RuleSettings settings) {
         String name = lastReport.report().member();
         if (!group.members().containsKey(name)) {
             return goal(group, term, new RoleGoal.Observe(false), "the member is not part of the group yet");
@@ -29,7 +34,7 @@ final class ShardGoalPlanner {
                     : goal(
                             group,
                             term,
-                            new RoleGoal.Primary("", timeouts.leaseMillis(), 0, PeerList.NONE),
+                            new RoleGoal.Primary("", settings.leaseMillis(), 0, PeerList.NONE),
                             "primary of epoch " + group.epoch());
         }
 
@@ -40,14 +45,14 @@ final class ShardGoalPlanner {
             boolean stillDown = primary != null
                     && ShardElections.isDown(primary)
                     && lastReport.arrivedNanos() - primary.arrivedNanos()
-                            < Timeouts.nanos(timeouts.heartbeatTimeoutMillis());
+                            < Nanos.ofMillis(settings.heartbeatTimeoutMillis());
             if (electing.role() != TargetRole.ELECT_FORCED
                     || stillDown
-                    || group.positionKind().usesLeases()) {
+                    || group.protocol().usesLeases()) {
                 return goal(
                         group,
                         term,
-                        new RoleGoal.Elect(electing.role(), source, timeouts.leaseMillis()),
+                        new RoleGoal.Elect(electing.role(), source, settings.leaseMillis()),
                         "it replaces " + group.primary());
             }
         }

@@ -10,8 +10,8 @@ import org.haarbiter.common.model.Proof;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.TargetRole;
 import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
-import org.haarbiter.master.core.observed.Timeouts;
 import org.haarbiter.master.core.rules.Verdict.Block;
 import org.haarbiter.master.core.rules.Verdict.Fire;
 import org.haarbiter.master.core.rules.Verdict.Skip;
@@ -47,7 +47,7 @@ public final class ShardRules {
     /** {@link Rule#SHARD_ELECTED}. */
     static Verdict checkElected(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
-        if (!group.positionKind().electsPrimary()) {
+        if (!group.protocol().electsPrimary()) {
             return NOT_A_SHARD;
         }
         ReceivedReport elected = electedMember(snapshot);
@@ -105,7 +105,7 @@ public final class ShardRules {
                         report.received(),
                         replicas,
                         ProofBuilder.of(snapshot, Proof.Basis.ELECTED, loss, message),
-                        snapshot.timestamps().phaseMicros(),
+                        snapshot.observations().phaseMicros(),
                         snapshot.evidence(),
                         snapshot.timestampMillis()),
                 message);
@@ -162,7 +162,7 @@ public final class ShardRules {
     /** {@link Rule#SHARD_ELECTION}. */
     static Verdict checkElection(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
-        if (!group.positionKind().electsPrimary()) {
+        if (!group.protocol().electsPrimary()) {
             return NOT_A_SHARD;
         }
         if (!group.phase().isSelectingCandidate()) {
@@ -183,7 +183,7 @@ public final class ShardRules {
             return FailoverInitiator.start(
                     snapshot, Trigger.CANDIDATE_LOST, "candidate " + candidate + " failed", null);
         }
-        return snapshot.phaseNanos() < Timeouts.nanos(ELECTION_TIMEOUT_MILLIS)
+        return snapshot.phaseNanos() < Nanos.ofMillis(ELECTION_TIMEOUT_MILLIS)
                 ? new Block("waiting for Redis Cluster to promote " + candidate)
                 : new Block(
                         "Redis Cluster has not promoted " + candidate
@@ -198,8 +198,8 @@ public final class ShardRules {
         }
         if (snapshot.adopted().phase() instanceof Phase.Electing electing) {
             // The request and its result are each one heartbeat late at most.
-            long timeoutMillis = ELECTION_TIMEOUT_MILLIS + snapshot.timeouts().heartbeatTimeoutMillis();
-            return snapshot.phaseNanos() < Timeouts.nanos(timeoutMillis)
+            long timeoutMillis = ELECTION_TIMEOUT_MILLIS + snapshot.settings().heartbeatTimeoutMillis();
+            return snapshot.phaseNanos() < Nanos.ofMillis(timeoutMillis)
                     ? new Block("waiting for Redis Cluster to promote " + electing.candidate())
                     : ShardElections.abort(
                             snapshot,

@@ -3,8 +3,8 @@ package org.haarbiter.master.core.rules;
 import java.util.List;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
-import org.haarbiter.master.core.observed.Timeouts;
 import org.haarbiter.master.core.rules.Verdict.Block;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Trigger;
@@ -18,10 +18,10 @@ final class StalledPromotion {
      * How long a candidate may stall. A large transaction may take longer; a member that has already applied it is then
      * the better candidate.
      */
-    private static final long GRACE_NANOS = Timeouts.nanos(5_000);
+    private static final long GRACE_NANOS = Nanos.ofMillis(5_000);
 
     /** How long a candidate may stall if its agent reports a promotion blocker. */
-    private static final long BLOCKED_GRACE_NANOS = Timeouts.nanos(1_000);
+    private static final long BLOCKED_GRACE_NANOS = Nanos.ofMillis(1_000);
 
     static Verdict check(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();

@@ -98,7 +98,7 @@ public final class SwitchoverInitiator {
                     + snapshot.describe(name, candidate));
         }
         String shardBlocker =
-                group.positionKind().electsPrimary() ? ShardElections.switchoverBlocker(snapshot, name) : null;
+                group.protocol().electsPrimary() ? ShardElections.switchoverBlocker(snapshot, name) : null;
         if (shardBlocker != null) {
             return CommandOutcome.rejected(shardBlocker);
         }
@@ -130,7 +130,7 @@ public final class SwitchoverInitiator {
         Group group = snapshot.adopted();
         ReceivedReport primary = snapshot.reportOf(group.primary());
         boolean hasSpareReplica = primary != null
-                && !group.positionKind().electsPrimary()
+                && !group.protocol().electsPrimary()
                 && primary.report().syncReplicas() > group.requiredAcks();
         String repointedReplica = !hasSpareReplica || TransitionEffects.drainsToAllReplicas(snapshot, candidate)
                 ? null

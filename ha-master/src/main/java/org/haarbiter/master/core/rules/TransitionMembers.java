@@ -165,7 +165,7 @@ public final class TransitionMembers {
                 return member + " is out of sync";
             }
             if (report(primary).writable()
-                    && !report.positionKind().streamed()
+                    && !report.protocol().streamed()
                     && !(report.receiving()
                             && report.applying()
                             && report.hasSource(report(primary).address()))) {

@@ -10,7 +10,7 @@ import org.haarbiter.common.model.ServerChange;
 import org.haarbiter.common.model.ServerChange.Method;
 import org.haarbiter.common.model.ServerChange.Purpose;
 import org.haarbiter.master.core.observed.GroupSnapshot;
-import org.haarbiter.master.core.observed.Timeouts;
+import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.LogEntry;
 import org.haarbiter.master.core.state.MembershipStatus;
@@ -31,10 +31,10 @@ public final class TransitionPlanner {
     /** Each attempt pauses writes, so a switchover that keeps being aborted is not repeated indefinitely. */
     private static final int MAX_SWITCHOVERS = 4;
 
-    private static final long SWITCHOVER_RETRY_NANOS = Timeouts.nanos(5_000);
+    private static final long SWITCHOVER_RETRY_NANOS = Nanos.ofMillis(5_000);
 
     /** Obstacles are normal for this long after a restart or a suspension of the acks. */
-    private static final long RESUME_ACKS_NANOS = Timeouts.nanos(10_000);
+    private static final long RESUME_ACKS_NANOS = Nanos.ofMillis(10_000);
 
     /**
      * The next step.
@@ -73,7 +73,7 @@ public final class TransitionPlanner {
             return next;
         }
         long settledNanos = snapshot.nowNanos() - RESUME_ACKS_NANOS;
-        boolean settled = snapshot.timestamps().overridesSinceNanos() <= settledNanos
+        boolean settled = snapshot.observations().overridesSinceNanos() <= settledNanos
                 && snapshot.reports().values().stream()
                         .allMatch(report -> report.since().stateNanos() <= settledNanos);
         // The task stays the same, so that the agents keep reporting its error.
@@ -200,7 +200,7 @@ public final class TransitionPlanner {
         }
         // The records are frozen from here on. A DNS server that is down delays the release, but does not prevent it.
         long published = group.dns().publishedEpoch();
-        if (published > 0 && published < group.epoch() && snapshot.phaseNanos() < Timeouts.nanos(10_000)) {
+        if (published > 0 && published < group.epoch() && snapshot.phaseNanos() < Nanos.ofMillis(10_000)) {
             return waiting("waiting for DNS to show " + group.primary());
         }
         // Otherwise commits would hang as soon as the replicas have their original settings.
@@ -293,7 +293,7 @@ public final class TransitionPlanner {
         String primary = members.primary();
         if (!leftOut.isEmpty()
                 && members.needing(Method.ONLINE).contains(primary)
-                && members.report(primary).positionKind().gtidBased()
+                && members.report(primary).protocol().gtidBased()
                 && members.connectedReplicas(primary).size() > receiving.size()) {
             return "the agent of " + leftOut.first() + " does not report, but its server may still replicate from "
                     + primary + "; start that agent, or disconnect the replicas that have no agent";
@@ -344,7 +344,7 @@ public final class TransitionPlanner {
     private NextStep restartReplica(String member) {
         for (String earlier : members.matching(name -> transition.restarted().contains(name))) {
             if (!members.isDelayed(earlier)
-                    && members.report(earlier).lagMillis() > snapshot.timeouts().readMaxLagMillis()) {
+                    && members.report(earlier).lagMillis() > snapshot.settings().readMaxLagMillis()) {
                 return waiting("waiting for " + earlier + " to catch up");
             }
         }
@@ -385,7 +385,7 @@ public final class TransitionPlanner {
                     : blocked(MAX_SWITCHOVERS + " switchovers were attempted (hactl log " + group.name()
                             + " shows why they were aborted)");
         }
-        if (snapshot.timestamps().abortedNanos() > snapshot.nowNanos() - SWITCHOVER_RETRY_NANOS) {
+        if (snapshot.observations().abortedNanos() > snapshot.nowNanos() - SWITCHOVER_RETRY_NANOS) {
             return waiting("the switchover was aborted, and will be retried");
         }
         CommandOutcome outcome = SwitchoverInitiator.validate(

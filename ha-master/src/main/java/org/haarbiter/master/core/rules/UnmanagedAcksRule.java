@@ -9,8 +9,8 @@ import org.haarbiter.common.model.ReplicaConnections;
 import org.haarbiter.common.model.ReplicaConnections.Connection;
 import org.haarbiter.master.core.observed.CommitBarrier;
 import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
-import org.haarbiter.master.core.observed.Timeouts;
 import org.haarbiter.master.core.rules.Verdict.Fire;
 import org.haarbiter.master.core.rules.Verdict.Skip;
 import org.haarbiter.master.core.state.Group;
@@ -26,10 +26,10 @@ import org.jspecify.annotations.Nullable;
  */
 final class UnmanagedAcksRule {
     /** How long the primary's connections must be unchanged. A commit may complete shortly after its sync replica has left. */
-    private static final long SETTLE_NANOS = Timeouts.nanos(1_000);
+    private static final long SETTLE_NANOS = Nanos.ofMillis(1_000);
 
     /** How long a primary may count too many unidentified sync replicas: a replaced connection may still be open. */
-    private static final long UNIDENTIFIED_GRACE_NANOS = Timeouts.nanos(10_000);
+    private static final long UNIDENTIFIED_GRACE_NANOS = Nanos.ofMillis(10_000);
 
     private static final int MAX_LISTED = 8;
 

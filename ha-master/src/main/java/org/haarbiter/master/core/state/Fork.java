@@ -3,7 +3,7 @@ package org.haarbiter.master.core.state;
 import java.util.List;
 import java.util.stream.Stream;
 import org.haarbiter.common.model.position.Position;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 
 /**
  * Where the group's history continued without a MySQL or MariaDB member. The member may have later transactions of the old primary. That
@@ -28,7 +28,7 @@ public record Fork(String position, List<String> writers, boolean reused) {
     }
 
     /** This fork once a server has been selected to continue from the target position. An empty ID is an unknown server. */
-    Fork withCandidate(String writer, Position target, PositionKind kind) {
+    Fork withCandidate(String writer, Position target, ReplicationProtocol kind) {
         Position shared = kind.parse(position);
         boolean wroteBefore = writer.isEmpty() || writers.contains("") || writers.contains(writer);
         // A candidate that is behind the fork frees the GTIDs of earlier primaries too.

@@ -12,7 +12,7 @@ import org.haarbiter.common.model.DataLoss;
 import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.position.Position;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param name the group's name
  * @param engine the engine's name, for display only
- * @param positionKind how the group's positions compare
+ * @param protocol how the group's positions compare
  * @param policy the group's guarantees
  * @param epoch the group's fencing token; never decreases
  * @param primaryTerm the primary, and the facts that every proof about it relies on
@@ -35,7 +35,7 @@ import org.jspecify.annotations.Nullable;
 public record Group(
         String name,
         String engine,
-        PositionKind positionKind,
+        ReplicationProtocol protocol,
         Policy policy,
         long epoch,
         PrimaryTerm primaryTerm,
@@ -155,7 +155,7 @@ public record Group(
 
     /** {@link #minPosition}, parsed. */
     public Position parsedMinPosition() {
-        return positionKind.parse(primaryTerm.minPosition());
+        return protocol.parse(primaryTerm.minPosition());
     }
 
     /** See {@link PrimaryTerm#peers}. */
@@ -170,12 +170,12 @@ public record Group(
 
     /** True if the group is lossless through acks, rather than through a stream that is applied to its end. */
     public boolean isLosslessByAcks() {
-        return durability() == Durability.LOSSLESS && !positionKind.streamed();
+        return durability() == Durability.LOSSLESS && !protocol.streamed();
     }
 
     /** True if the primary confirms no write to a client before replicas have it. */
     public boolean commitsWait() {
-        return primaryTerm.requiredAcks() > 0 && positionKind.maxRequiredAcks() > 0;
+        return primaryTerm.requiredAcks() > 0 && protocol.maxRequiredAcks() > 0;
     }
 
     /** True if no member has been granted a lease yet. */
@@ -252,7 +252,7 @@ public record Group(
 
     /** True if the member is a single server that is recorded by host name. A cluster reports its nodes' addresses itself. */
     public boolean isResolvedByLeader(String member) {
-        return !positionKind.streamed() && !member(member).address().numeric();
+        return !protocol.streamed() && !member(member).address().numeric();
     }
 
     /** True if an address record can point to the member. */
@@ -307,13 +307,13 @@ public record Group(
         if (maintenance.overrides().acksSuspended()) {
             return 0;
         }
-        if (positionKind.maxRequiredAcks() == 0) {
-            return positionKind.supportsMinReplicas() && durability() == Durability.BOUNDED ? 1 : 0;
+        if (protocol.maxRequiredAcks() == 0) {
+            return protocol.supportsMinReplicas() && durability() == Durability.BOUNDED ? 1 : 0;
         }
         if (durability() != Durability.LOSSLESS) {
             return 0;
         }
-        return Math.max(1, Math.min(positionKind.maxRequiredAcks(), (replicas().size() + 1) / 2));
+        return Math.max(1, Math.min(protocol.maxRequiredAcks(), (replicas().size() + 1) / 2));
     }
 
     /**
@@ -321,7 +321,7 @@ public record Group(
      * writes would gain nothing.
      */
     public int initialAcks() {
-        return positionKind.maxRequiredAcks() == 0 ? 0 : desiredAcks();
+        return protocol.maxRequiredAcks() == 0 ? 0 : desiredAcks();
     }
 
     /** The lease peers if they were chosen now: all replicas that may be promoted automatically, in name order. */
@@ -482,7 +482,7 @@ public record Group(
 
     Group withMinPositionCovering(String position) {
         return with(builder -> builder.minPosition =
-                parsedMinPosition().union(positionKind.parse(position)).toString());
+                parsedMinPosition().union(protocol.parse(position)).toString());
     }
 
     Group withUnmanagedAcks(String clients) {
@@ -563,7 +563,7 @@ public record Group(
     /** The position beyond which this member's GTIDs may have been reused for other transactions; null if none has. See {@link Fork}. */
     public @Nullable Position reusedBeyond(String member) {
         Fork fork = history.writerHistory().divergenceOf(member).fork();
-        return fork != null && fork.reused() ? positionKind.parse(fork.position()) : null;
+        return fork != null && fork.reused() ? protocol.parse(fork.position()) : null;
     }
 
     /** The part of a member's history that may have been confirmed to clients. */

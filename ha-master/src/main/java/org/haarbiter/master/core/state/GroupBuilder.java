@@ -65,7 +65,7 @@ final class GroupBuilder {
         return new Group(
                 original.name(),
                 original.engine(),
-                original.positionKind(),
+                original.protocol(),
                 policy,
                 epoch,
                 new Group.PrimaryTerm(

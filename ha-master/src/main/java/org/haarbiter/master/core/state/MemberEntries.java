@@ -11,7 +11,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.jspecify.annotations.Nullable;
 
 /** The log entries for adopting and deleting groups, and for members joining, leaving and being rebuilt. */
@@ -40,7 +40,7 @@ public final class MemberEntries {
     public record GroupAdopted(
             String group,
             String engine,
-            PositionKind positionKind,
+            ReplicationProtocol protocol,
             Policy policy,
             InitialPrimary initial,
             boolean acceptDataLoss,
@@ -103,7 +103,7 @@ public final class MemberEntries {
             Group adopted = new Group(
                     group,
                     engine,
-                    positionKind,
+                    protocol,
                     policy,
                     epoch,
                     new Group.PrimaryTerm(
@@ -188,7 +188,7 @@ public final class MemberEntries {
                             "group-registered",
                             registered.actor(),
                             "registered with members " + addresses + " and policy "
-                                    + registered.policy().describe(registered.positionKind()) + ": "
+                                    + registered.policy().describe(registered.protocol()) + ": "
                                     + registered.reason(),
                             details("engine", registered.engine(), "members", addresses)));
         }

@@ -1,7 +1,7 @@
 package org.haarbiter.master.core.state;
 
 import java.util.Locale;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -103,7 +103,7 @@ public record Policy(
     }
 
     /** The durability with its limits, as text for operators. */
-    public String describe(PositionKind kind) {
+    public String describe(ReplicationProtocol kind) {
         return describeDurability(kind)
                 + (priority == DEFAULT_PRIORITY ? "" : ", priority " + priority)
                 + (drills == DrillPolicy.NONE ? "" : ", drills " + drills.name().toLowerCase(Locale.ROOT))
@@ -113,7 +113,7 @@ public record Policy(
                         : ", rebuild " + rebuild.name().toLowerCase(Locale.ROOT));
     }
 
-    private String describeDurability(PositionKind kind) {
+    private String describeDurability(ReplicationProtocol kind) {
         if (durability != Durability.BOUNDED) {
             return durability == Durability.LOSSLESS ? "lossless" + describeNoSyncReplica() : "available";
         }

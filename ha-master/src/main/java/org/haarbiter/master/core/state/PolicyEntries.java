@@ -25,7 +25,7 @@ public final class PolicyEntries {
                 return null;
             }
             String message =
-                    current.positionKind().describeAcks(requiredAcks) + " (before: " + current.requiredAcks() + ")";
+                    current.protocol().describeAcks(requiredAcks) + " (before: " + current.requiredAcks() + ")";
             return GroupChange.of(current.withRequiredAcks(requiredAcks), message, "evidence", evidence);
         }
     }
@@ -41,7 +41,7 @@ public final class PolicyEntries {
             if (!current.phase().isSteady()) {
                 return null;
             }
-            String message = current.positionKind().maxRequiredAcks() > 0
+            String message = current.protocol().maxRequiredAcks() > 0
                     ? "commits continue without acknowledgement; automatic failover is disabled until they wait for acks again"
                     : "writes continue without any replica; automatic failover is disabled until one is attached again";
             return GroupChange.of(current.withRequiredAcks(0), message, "evidence", evidence);
@@ -89,8 +89,8 @@ public final class PolicyEntries {
             if (!current.phase().isSteady()) {
                 return null;
             }
-            String message = policy.describe(current.positionKind()) + " (before: "
-                    + current.policy().describe(current.positionKind()) + "): " + reason;
+            String message = policy.describe(current.protocol()) + " (before: "
+                    + current.policy().describe(current.protocol()) + "): " + reason;
             return GroupChange.of(current.withPolicy(policy), message).by(actor);
         }
     }

@@ -1,6 +1,6 @@
 package org.haarbiter.master.core.state;
 
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.jspecify.annotations.Nullable;
 
 /** Who decides that the data of a member that cannot rejoin is replaced. */
@@ -11,12 +11,12 @@ public enum RebuildPolicy {
     AUTOMATIC;
 
     /** The policy of a group that has not chosen one. A Redis replica resynchronizes on its own without the arbiter too. */
-    public static RebuildPolicy defaultFor(PositionKind kind) {
+    public static RebuildPolicy defaultFor(ReplicationProtocol kind) {
         return kind.resyncsAutomatically() ? AUTOMATIC : MANUAL;
     }
 
     /** The reason why groups of this kind cannot have this policy; null if they can. */
-    public @Nullable String problem(PositionKind kind) {
+    public @Nullable String problem(ReplicationProtocol kind) {
         if (this == AUTOMATIC && kind.streamed()) {
             return "rebuild: the arbiter cannot rebuild an Elasticsearch cluster (must be manual)";
         }

@@ -5,7 +5,7 @@ import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 
 /**
  * A group that an operator has registered before its agents report. It is adopted automatically, with this policy, only
@@ -13,7 +13,7 @@ import org.haarbiter.common.model.position.PositionKind;
  *
  * @param group the group's name
  * @param engine the engine that its agents must report; only compared as a string
- * @param positionKind how its positions compare
+ * @param protocol how its positions compare
  * @param policy the policy that the group gets on adoption
  * @param members the addresses of all its servers, never empty
  * @param actor the operator who registered the group
@@ -23,7 +23,7 @@ import org.haarbiter.common.model.position.PositionKind;
 public record RegisteredGroup(
         String group,
         String engine,
-        PositionKind positionKind,
+        ReplicationProtocol protocol,
         Policy policy,
         SortedSet<HostPort> members,
         String actor,

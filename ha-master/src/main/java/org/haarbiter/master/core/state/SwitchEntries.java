@@ -341,7 +341,7 @@ public final class SwitchEntries {
                 next = next.withMember(current.primaryMember().withStatus(MembershipStatus.OUT_OF_SYNC));
                 next = next.withMember(next.member(candidate).withStatus(MembershipStatus.IN_SYNC));
             }
-            Position target = current.positionKind().parse(targetPosition);
+            Position target = current.protocol().parse(targetPosition);
             String minPosition = current.committedPart(target).toString();
             next = next.withPrimary(
                             candidate,
@@ -379,13 +379,12 @@ public final class SwitchEntries {
             leftBehind.removeAll(compatible);
             leftBehind.remove(candidate);
             WriterHistory history = current.history().writerHistory();
-            if (current.positionKind().gtidBased()) {
+            if (current.protocol().gtidBased()) {
                 List<String> rebuilding = current.members().values().stream()
                         .filter(member -> member.donor() != null)
                         .map(Member::name)
                         .toList();
-                history =
-                        history.withForks(leftBehind, rebuilding, candidate, writerId, target, current.positionKind());
+                history = history.withForks(leftBehind, rebuilding, candidate, writerId, target, current.protocol());
             }
             return history.withCandidate(writerId, leftBehind, leavesNoOnlyCopy(current));
         }

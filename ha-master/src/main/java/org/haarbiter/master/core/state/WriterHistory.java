@@ -8,7 +8,7 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import org.haarbiter.common.model.position.Position;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 
 /**
  * The servers that may have written a group's history. The next primary does not need transactions that cannot have
@@ -95,7 +95,7 @@ public record WriterHistory(List<String> writers, String lastWritable, SortedMap
             String candidate,
             String writer,
             Position target,
-            PositionKind kind) {
+            ReplicationProtocol kind) {
         TreeSet<String> members = new TreeSet<>(leftBehind.keySet());
         members.addAll(diverged);
         TreeMap<String, Divergence> updated = new TreeMap<>();

@@ -113,7 +113,7 @@ abstract class EngineContract<S extends DatabaseServer> {
     }
 
     final Position position(EngineNode<S> node, String text) {
-        return node.engine.capabilities().positionKind().parse(text);
+        return node.engine.capabilities().protocol().parse(text);
     }
 
     static boolean succeeds(String... command) throws Exception {
@@ -848,7 +848,7 @@ abstract class EngineContract<S extends DatabaseServer> {
         assertThat(oldPrimary
                         .engine
                         .capabilities()
-                        .positionKind()
+                        .protocol()
                         .parse(oldPrimary.probe().received())
                         .minus(position(primary, primary.probe().received()))
                         .isEmpty())

@@ -53,7 +53,7 @@ import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.Severity;
 import org.haarbiter.common.model.position.Position;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.settings.Credentials;
 import org.haarbiter.common.tls.TestCa;
 import org.haarbiter.common.tls.TlsSettings;
@@ -561,7 +561,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
             primary.server.start();
             primary.await("the restarted server", obs -> obs.state() == ServerState.RUNNING);
             assertThat(rows(primary)).containsAll(written);
-            PositionKind kind = primary.engine.capabilities().positionKind();
+            ReplicationProtocol kind = primary.engine.capabilities().protocol();
             Position recovered = kind.parse(primary.probe().received());
             if (!recovered.covers(kind.parse(nodes.get(1).probe().received()))) {
                 // On an overloaded machine, MariaDB 10.11 sometimes recovers its latest row without that transaction's
@@ -1055,7 +1055,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
     /** What the masters assume of a former primary that was restored, and so lacks its own writes. */
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
-    void replicaFetchesWritesWithItsServerIdOnlyAsItsPositionKindSays(boolean sendsAcks) throws Exception {
+    void replicaFetchesWritesWithItsServerIdOnlyAsItsProtocolSays(boolean sendsAcks) throws Exception {
         startNodes(2);
         EngineNode<SqlServer> source = nodes.get(0);
         EngineNode<SqlServer> replica = nodes.get(1);
@@ -1067,8 +1067,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         replica.engine.follow(new FollowRequest(source.server.address(), sendsAcks), EngineNode.TIMEOUT);
         replica.await("the later write", obs -> rows(replica).contains(2L));
         assertThat(rows(replica).contains(1L))
-                .isEqualTo(sendsAcks
-                        && replica.engine.capabilities().positionKind().refetchesOwnWritesWithAcks());
+                .isEqualTo(sendsAcks && replica.engine.capabilities().protocol().refetchesOwnWritesWithAcks());
     }
 
     @Test

@@ -181,7 +181,7 @@ class MultiClusterIT {
                         west.command(new AdminCommand.RegisterGroup(
                                 TestCluster.GROUP,
                                 new GroupRegistration(
-                                        view.engine(), view.guarantees().positionKind(), addresses),
+                                        view.engine(), view.guarantees().protocol(), addresses),
                                 null,
                                 "ann",
                                 "back")),

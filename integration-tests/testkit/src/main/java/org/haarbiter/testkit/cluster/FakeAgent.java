@@ -25,7 +25,7 @@ import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ServerStatus;
 import org.haarbiter.common.model.TargetRole;
 import org.haarbiter.common.model.WatchdogStatus;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.settings.Timing;
 import org.haarbiter.common.time.Ticker;
 import org.haarbiter.common.transport.LinkClient;
@@ -130,7 +130,7 @@ public final class FakeAgent implements LinkClientListener {
                 name(group) + "-" + number,
                 site,
                 "mysql",
-                PositionKind.MYSQL_GTID,
+                ReplicationProtocol.MYSQL,
                 address(group, number));
         this.source = number == 1 ? null : address(group, 1);
         this.writable = number == 1;

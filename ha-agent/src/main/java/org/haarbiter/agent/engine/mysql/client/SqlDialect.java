@@ -3,15 +3,15 @@ package org.haarbiter.agent.engine.mysql.client;
 import java.util.List;
 import org.haarbiter.agent.engine.EngineCapabilities;
 import org.haarbiter.common.model.ServerVersion;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.jspecify.annotations.Nullable;
 
 /** The statements and properties in which MySQL and MariaDB differ, for the code that both engines share. */
 public enum SqlDialect {
-    MYSQL("MySQL", new EngineCapabilities("mysql", PositionKind.MYSQL_GTID, true)),
+    MYSQL("MySQL", new EngineCapabilities("mysql", ReplicationProtocol.MYSQL, true)),
 
     /** A restart drops transactions that were received but not yet applied, even acknowledged ones. */
-    MARIADB("MariaDB", new EngineCapabilities("mariadb", PositionKind.MARIADB_GTID, false));
+    MARIADB("MariaDB", new EngineCapabilities("mariadb", ReplicationProtocol.MARIADB, false));
 
     /** The table and condition that select MariaDB's client sessions, to follow {@code FROM}. */
     public static final String MARIADB_CLIENT_SESSIONS = " information_schema.PROCESSLIST WHERE COMMAND NOT IN"

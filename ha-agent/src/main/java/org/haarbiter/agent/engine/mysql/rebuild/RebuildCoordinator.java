@@ -16,7 +16,7 @@ import org.haarbiter.agent.engine.mysql.replication.UnmanagedChannels;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.position.Position;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -140,7 +140,7 @@ public final class RebuildCoordinator {
         if (!observation.fullResponse()) {
             return;
         }
-        PositionKind kind = local.dialect().capabilities().positionKind();
+        ReplicationProtocol kind = local.dialect().capabilities().protocol();
         Position lost = resetDetector.onWritable(observation.instance(), kind.parse(observation.applied()));
         if (lost != null && marker.content() == null) {
             LOG.error(
@@ -180,7 +180,7 @@ public final class RebuildCoordinator {
         }
         ErrantTransactions exported = new ErrantTransactionExporter(
                         tools,
-                        ResetLogTransactions.of(local.dialect().capabilities().positionKind(), lastWrite))
+                        ResetLogTransactions.of(local.dialect().capabilities().protocol(), lastWrite))
                 .export(serverId, logs, directory, deadline);
         return exported.transactions() == 0 ? null : exported;
     }

@@ -4,7 +4,7 @@ import java.util.List;
 import java.util.stream.Collectors;
 import org.haarbiter.common.model.position.MariadbGtidSet;
 import org.haarbiter.common.model.position.MysqlGtidSet;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -19,9 +19,9 @@ record ResetLogTransactions(ErrantTransactionExporter.Selection format, List<Str
      *
      * @param lastWrite the time of the last write to the logs. It distinguishes two resets, whose GTIDs may be equal
      */
-    static ResetLogTransactions of(PositionKind kind, String lastWrite) {
+    static ResetLogTransactions of(ReplicationProtocol kind, String lastWrite) {
         String key = "all from the reset of its binary log until " + lastWrite;
-        if (kind == PositionKind.MYSQL_GTID) {
+        if (kind == ReplicationProtocol.MYSQL) {
             return new ResetLogTransactions(new MysqlErrantTransactions(MysqlGtidSet.parse("")), List.of("-vv"), key);
         }
         MariadbGtidSet empty = MariadbGtidSet.parse("");

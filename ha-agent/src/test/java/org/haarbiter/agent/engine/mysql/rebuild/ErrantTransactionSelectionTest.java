@@ -7,7 +7,7 @@ import java.util.List;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.common.model.position.MariadbGtidSet;
 import org.haarbiter.common.model.position.MysqlGtidSet;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.junit.jupiter.api.Test;
 
 class ErrantTransactionSelectionTest {
@@ -18,7 +18,7 @@ class ErrantTransactionSelectionTest {
     }
 
     private static MariadbGtidSet gtids(String text) {
-        return (MariadbGtidSet) PositionKind.MARIADB_GTID.parse(text);
+        return (MariadbGtidSet) ReplicationProtocol.MARIADB.parse(text);
     }
 
     @Test
@@ -96,7 +96,7 @@ class ErrantTransactionSelectionTest {
     @Test
     void parsesMysqlbinlogOutput() throws EngineException {
         MysqlErrantTransactions errant =
-                new MysqlErrantTransactions((MysqlGtidSet) PositionKind.MYSQL_GTID.parse(UUID + ":6-7:tag:1"));
+                new MysqlErrantTransactions((MysqlGtidSet) ReplicationProtocol.MYSQL.parse(UUID + ":6-7:tag:1"));
         assertThat(errant.options()).contains("--include-gtids=" + UUID + ":6-7:tag:1");
         assertThat(errant.previousGtids(
                         List.of("#... Previous-GTIDs", "# " + UUID + ":1-5,", "# " + UUID + ":tag:1", "# at 158")))

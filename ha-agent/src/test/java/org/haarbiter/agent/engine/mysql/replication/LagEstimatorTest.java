@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.position.Position;
-import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
@@ -44,7 +44,7 @@ class LagEstimatorTest {
     }
 
     private static Position position(String text) {
-        return PositionKind.MARIADB_GTID.parse(text);
+        return ReplicationProtocol.MARIADB.parse(text);
     }
 
     private long lastSeen(long millis) {

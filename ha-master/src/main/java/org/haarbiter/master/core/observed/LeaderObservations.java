@@ -6,7 +6,7 @@ import org.haarbiter.master.core.state.Detection;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The times of a group's events, as observed by this master on its own clock.
+ * What this master has observed of a group, other than its members' reports. Times are on its own monotonic clock.
  *
  * @param leaseGrantedNanos for each member that was granted a lease, the arrival time of the latest heartbeat that got
  *     one; earlier by as much as that lease was shorter than the full lease
@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  * @param phaseMicros the durations of the current switch's phases so far, for the log
  * @param detection how long the primary has not served writes, for the log entry of a failover that starts now
  */
-public record GroupTimestamps(
+public record LeaderObservations(
         SortedMap<String, Long> leaseGrantedNanos,
         long acksLoweredNanos,
         long semiSyncUntilNanos,

@@ -4,7 +4,7 @@ import org.haarbiter.common.model.Leases;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The timeouts and limits that the rules use. Milliseconds unless the name says otherwise.
+ * The masters' settings that the rules use. Milliseconds unless the name says otherwise.
  *
  * @param heartbeatTimeoutMillis the time without a heartbeat after which a member is unreachable
  * @param leaseMillis how long a primary may accept writes after a heartbeat that renewed its lease
@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  * @param hooks how long switches wait for hooks
  * @param rebuilds the limits on automatic rebuilds
  */
-public record Timeouts(
+public record RuleSettings(
         int heartbeatTimeoutMillis,
         int leaseMillis,
         int maxClockDriftPerMille,
@@ -34,7 +34,7 @@ public record Timeouts(
         RebuildLimits rebuilds) {
 
     /** Uses the default limits on automatic rebuilds. */
-    public Timeouts(
+    public RuleSettings(
             int heartbeatTimeoutMillis,
             int leaseMillis,
             int maxClockDriftPerMille,
@@ -71,8 +71,8 @@ public record Timeouts(
     public record Waits(int drainTimeoutMillis, int adoptionDelayMillis, int syncReplicaTimeoutMillis) {}
 
     /** A copy with these policies. */
-    public Timeouts withPolicies(DefaultPolicies other) {
-        return new Timeouts(
+    public RuleSettings withPolicies(DefaultPolicies other) {
+        return new RuleSettings(
                 heartbeatTimeoutMillis,
                 leaseMillis,
                 maxClockDriftPerMille,
@@ -104,17 +104,13 @@ public record Timeouts(
 
     /** The time after the latest possible renewal by which a lease has certainly expired, in nanoseconds. */
     long leaseWaitNanos() {
-        return nanos(leaseMillis) * (1_000 + maxClockDriftPerMille) / 1_000;
+        return Nanos.ofMillis(leaseMillis) * (1_000 + maxClockDriftPerMille) / 1_000;
     }
 
     /**
      * The time after lease expiry by which a primary whose commits wait for acks is certainly fenced, in nanoseconds.
      */
     long fenceWaitNanos() {
-        return nanos(Leases.fencingMillis(leaseMillis)) * (1_000 + maxClockDriftPerMille) / 1_000;
-    }
-
-    public static long nanos(long millis) {
-        return millis * 1_000_000;
+        return Nanos.ofMillis(Leases.fencingMillis(leaseMillis)) * (1_000 + maxClockDriftPerMille) / 1_000;
     }
 }
