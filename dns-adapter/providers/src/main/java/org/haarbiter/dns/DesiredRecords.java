@@ -11,7 +11,6 @@ import java.util.List;
  * @param names the address names; a name with no addresses must not exist
  */
 public record DesiredRecords(String group, long epoch, String epochName, List<AddressName> names) {
-    /** Copies the list. */
     public DesiredRecords {
         names = List.copyOf(names);
     }
@@ -24,7 +23,6 @@ public record DesiredRecords(String group, long epoch, String epochName, List<Ad
      * @param ttlSeconds 0 or more
      */
     public record AddressName(String name, List<String> addresses, int ttlSeconds) {
-        /** Copies the list. */
         public AddressName {
             addresses = List.copyOf(addresses);
         }

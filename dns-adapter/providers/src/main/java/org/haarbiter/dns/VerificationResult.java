@@ -12,7 +12,6 @@ import java.util.stream.Collectors;
  * @param differences the differences, per name
  */
 public record VerificationResult(String server, State state, String detail, List<Difference> differences) {
-    /** Copies the list. */
     public VerificationResult {
         differences = List.copyOf(differences);
     }

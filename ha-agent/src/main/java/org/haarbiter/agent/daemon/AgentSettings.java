@@ -55,7 +55,6 @@ public record AgentSettings(
 
     private static final String VIRTUAL_IPS = "virtual-ips";
 
-    /** Copies the lists. */
     public AgentSettings {
         masters = List.copyOf(masters);
         virtualIps = List.copyOf(virtualIps);

@@ -44,7 +44,6 @@ public final class HealthChecks {
      * @param body the members of a JSON object: numbers, strings and nulls
      */
     public record Response(int status, Map<String, @Nullable Object> body) {
-        /** Copies the body. */
         public Response {
             body = Collections.unmodifiableMap(new LinkedHashMap<>(body));
         }

@@ -57,7 +57,6 @@ final class PreflightCheck {
      * @param problems empty if the check passed
      */
     record Result(String subject, List<Problem> problems) {
-        /** Copies the list. */
         Result {
             problems = List.copyOf(problems);
         }

@@ -59,7 +59,6 @@ public record Observation(
     /** The priority of a member that is promoted only if no other member could be. */
     public static final int LAST_PRIORITY = MemberReport.LAST_PRIORITY;
 
-    /** Copies the list. */
     public Observation {
         problems = List.copyOf(problems);
     }

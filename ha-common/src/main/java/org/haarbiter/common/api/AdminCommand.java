@@ -297,7 +297,6 @@ public sealed interface AdminCommand {
      */
     record ConfirmAddresses(String group, List<AddressChange> changes, String actor, String reason)
             implements AdminOnly {
-        /** Copies the list. */
         public ConfirmAddresses {
             changes = List.copyOf(changes);
         }

@@ -14,7 +14,6 @@ import java.util.List;
  */
 public record AuditLogView(
         String group, List<SwitchView> switches, List<EventView> events, boolean hasMore, long truncatedAtMillis) {
-    /** Copies the lists. */
     public AuditLogView {
         switches = List.copyOf(switches);
         events = List.copyOf(events);

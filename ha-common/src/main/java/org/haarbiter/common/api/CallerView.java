@@ -24,7 +24,6 @@ public record CallerView(
         String address,
         SortedMap<String, String> links,
         List<String> clusters) {
-    /** Copies the maps. */
     public CallerView {
         requiredRoles = Collections.unmodifiableSortedMap(new TreeMap<>(requiredRoles));
         links = Collections.unmodifiableSortedMap(new TreeMap<>(links));

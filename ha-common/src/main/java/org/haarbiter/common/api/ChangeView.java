@@ -32,7 +32,6 @@ public record ChangeView(
         String subject,
         List<ChangedValue> values,
         UndoStatus undo) {
-    /** Copies the list. */
     public ChangeView {
         values = List.copyOf(values);
     }

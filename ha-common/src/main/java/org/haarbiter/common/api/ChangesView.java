@@ -10,7 +10,6 @@ import java.util.List;
  * @param oldestId the ID of the oldest change that the masters retain; 0 if there is none
  */
 public record ChangesView(List<ChangeView> changes, boolean hasMore, long oldestId) {
-    /** Copies the list. */
     public ChangesView {
         changes = List.copyOf(changes);
     }

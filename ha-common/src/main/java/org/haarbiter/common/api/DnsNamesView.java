@@ -16,7 +16,6 @@ import java.util.List;
 public record DnsNamesView(
         String state, long epoch, long publishedEpoch, String detail, List<Name> desired, List<Server> servers) {
 
-    /** Copies the lists. */
     public DnsNamesView {
         desired = List.copyOf(desired);
         servers = List.copyOf(servers);
@@ -37,7 +36,6 @@ public record DnsNamesView(
      *     own names
      */
     public record Name(String name, List<String> addresses, int ttlSeconds, String rule) {
-        /** Copies the list. */
         public Name {
             addresses = List.copyOf(addresses);
         }
@@ -53,7 +51,6 @@ public record DnsNamesView(
      * @param readAtMillis when the server was queried
      */
     public record Server(String server, String state, String detail, List<Difference> differences, long readAtMillis) {
-        /** Copies the list. */
         public Server {
             differences = List.copyOf(differences);
         }

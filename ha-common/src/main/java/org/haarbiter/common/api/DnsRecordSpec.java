@@ -12,7 +12,6 @@ import java.util.List;
  * @param values the record data in zone file format; empty for {@code remove-records}
  */
 public record DnsRecordSpec(String name, String type, String region, int ttlSeconds, List<String> values) {
-    /** Copies the list. */
     public DnsRecordSpec {
         values = List.copyOf(values);
     }

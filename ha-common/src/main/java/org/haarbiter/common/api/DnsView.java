@@ -20,7 +20,6 @@ public record DnsView(
         List<String> templates,
         List<GroupDns> groups,
         List<Records> records) {
-    /** Copies the lists. */
     public DnsView {
         templates = List.copyOf(templates);
         groups = List.copyOf(groups);
@@ -66,7 +65,6 @@ public record DnsView(
      * @param values the record data in zone file format
      */
     public record Records(String name, String type, String region, int ttlSeconds, List<String> values) {
-        /** Copies the list. */
         public Records {
             values = List.copyOf(values);
         }

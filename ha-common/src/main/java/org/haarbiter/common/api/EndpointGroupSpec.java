@@ -28,7 +28,6 @@ public record EndpointGroupSpec(
         SortedMap<String, Long> loads,
         SortedMap<String, Endpoint> endpoints) {
 
-    /** Copies the collections. */
     public EndpointGroupSpec {
         loads = Collections.unmodifiableSortedMap(new TreeMap<>(loads));
         endpoints = Collections.unmodifiableSortedMap(new TreeMap<>(endpoints));

@@ -23,7 +23,6 @@ public record EndpointGroupView(
         SortedMap<String, SortedMap<String, Integer>> shares,
         List<Problem> problems) {
 
-    /** Copies the collections. */
     public EndpointGroupView {
         endpoints = List.copyOf(endpoints);
         shares = Collections.unmodifiableSortedMap(new TreeMap<>(shares));
@@ -60,7 +59,6 @@ public record EndpointGroupView(
             String reason,
             int sharePerMille,
             List<CheckResult> checkResults) {
-        /** Copies the list. */
         public EndpointView {
             checkResults = List.copyOf(checkResults);
         }

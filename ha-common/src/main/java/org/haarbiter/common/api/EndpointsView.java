@@ -8,7 +8,6 @@ import java.util.List;
  * @param groups sorted by name
  */
 public record EndpointsView(List<EndpointGroupView> groups) {
-    /** Copies the list. */
     public EndpointsView {
         groups = List.copyOf(groups);
     }

@@ -25,7 +25,6 @@ public record EventView(
         String actor,
         String message,
         SortedMap<String, String> details) {
-    /** Copies the details. */
     public EventView {
         details = Collections.unmodifiableSortedMap(new TreeMap<>(details));
     }

@@ -15,7 +15,6 @@ import org.jspecify.annotations.Nullable;
  */
 public record GroupHistoryView(
         String group, long fromMillis, long toMillis, long stepMillis, List<HistorySample> samples) {
-    /** Copies the list. */
     public GroupHistoryView {
         samples = List.copyOf(samples);
     }

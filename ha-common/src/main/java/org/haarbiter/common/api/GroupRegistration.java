@@ -14,7 +14,6 @@ public record GroupRegistration(String engine, String protocol, List<String> mem
     /** The maximum number of servers in a registration. */
     public static final int MAX_MEMBERS = 64;
 
-    /** Copies the list. */
     public GroupRegistration {
         members = List.copyOf(members);
     }

@@ -11,7 +11,6 @@ import org.jspecify.annotations.Nullable;
  * @param trafficClasses all its traffic classes, by name
  */
 public record GroupSettings(PolicyPatch policy, @Nullable List<TrafficClassSpec> trafficClasses) {
-    /** Copies the list. */
     public GroupSettings {
         trafficClasses = trafficClasses == null ? null : List.copyOf(trafficClasses);
     }

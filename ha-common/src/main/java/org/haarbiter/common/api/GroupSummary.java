@@ -42,7 +42,6 @@ public record GroupSummary(
         @Nullable ScheduledView scheduled,
         PolicySummary policy,
         WhyView.@Nullable CompletedSwitch lastSuccessfulSwitch) {
-    /** Copies the lists. */
     public GroupSummary {
         pendingMembers = List.copyOf(pendingMembers);
         addressChanges = List.copyOf(addressChanges);
@@ -66,7 +65,6 @@ public record GroupSummary(
             List<String> unreachableSites,
             List<String> unhealthySites,
             SortedMap<String, String> problemSites) {
-        /** Copies the sites. */
         public Health {
             unreachableSites = List.copyOf(unreachableSites);
             unhealthySites = List.copyOf(unhealthySites);

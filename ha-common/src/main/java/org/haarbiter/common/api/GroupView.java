@@ -46,7 +46,6 @@ public record GroupView(
         DnsNamesView dns,
         List<Problem> problems,
         @Nullable ReadinessView readiness) {
-    /** Copies the lists. */
     public GroupView {
         members = List.copyOf(members);
         problems = List.copyOf(problems);
@@ -76,7 +75,6 @@ public record GroupView(
             int desiredAcks,
             List<String> peers,
             String agentLossProtection) {
-        /** Copies the list. */
         public Guarantees {
             peers = List.copyOf(peers);
         }

@@ -26,7 +26,6 @@ public record MastersView(
         List<MasterView> masters,
         Timestamps timestamps,
         List<Problem> problems) {
-    /** Copies the lists. */
     public MastersView {
         masters = List.copyOf(masters);
         problems = List.copyOf(problems);

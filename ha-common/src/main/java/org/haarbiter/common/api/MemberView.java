@@ -40,7 +40,6 @@ public record MemberView(
         Agent agent,
         VirtualIps virtualIps,
         List<Problem> problems) {
-    /** Copies the list. */
     public MemberView {
         problems = List.copyOf(problems);
     }
@@ -98,7 +97,6 @@ public record MemberView(
      * @param held true if the agent is reachable and holds them
      */
     public record VirtualIps(List<String> addresses, boolean held) {
-        /** Copies the list. */
         public VirtualIps {
             addresses = List.copyOf(addresses);
         }

@@ -35,7 +35,6 @@ public record PlanView(
         List<DnsChange> dnsChanges,
         Outage outage,
         long timestampMillis) {
-    /** Copies the lists. */
     public PlanView {
         candidates = List.copyOf(candidates);
         warnings = List.copyOf(warnings);
@@ -72,7 +71,6 @@ public record PlanView(
 
     /** The addresses of a DNS name before and after the switch. */
     public record DnsChange(String name, List<String> before, List<String> after) {
-        /** Copies the addresses. */
         public DnsChange {
             before = List.copyOf(before);
             after = List.copyOf(after);

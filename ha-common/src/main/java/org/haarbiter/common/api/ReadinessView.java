@@ -10,7 +10,6 @@ import java.util.List;
  * @param blocker why no failover could succeed, and the remedy; empty if one could
  */
 public record ReadinessView(List<String> candidates, int spareReplicas, String blocker) {
-    /** Copies the list. */
     public ReadinessView {
         candidates = List.copyOf(candidates);
     }

@@ -21,7 +21,6 @@ public record RegistrationView(
         String actor,
         String reason,
         long sinceMillis) {
-    /** Copies the lists. */
     public RegistrationView {
         members = List.copyOf(members);
         pendingMembers = List.copyOf(pendingMembers);

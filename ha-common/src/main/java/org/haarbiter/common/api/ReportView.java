@@ -37,7 +37,6 @@ public record ReportView(
     /** The master's clock may differ, and the first log entry is never exactly at the requested time. */
     private static final long START_TOLERANCE_MILLIS = 60_000;
 
-    /** Copies the lists. */
     public ReportView {
         groups = List.copyOf(groups);
         sites = List.copyOf(sites);

@@ -13,7 +13,6 @@ import org.jspecify.annotations.Nullable;
  */
 public record SiteView(
         String name, @Nullable PauseView pause, @Nullable EvacuationView evacuation, List<GroupMove> groups) {
-    /** Copies the list. */
     public SiteView {
         groups = List.copyOf(groups);
     }

@@ -32,7 +32,6 @@ public record StatusView(
         List<GroupSummary> groups,
         List<SiteSummary> sites,
         List<Problem> problems) {
-    /** Copies the lists. */
     public StatusView {
         masters = List.copyOf(masters);
         groups = List.copyOf(groups);

@@ -49,7 +49,6 @@ public record SwitchView(
         String dns,
         SortedMap<String, String> evidence,
         List<EventView> events) {
-    /** Copies the collections. */
     public SwitchView {
         evidence = Collections.unmodifiableSortedMap(new TreeMap<>(evidence));
         events = List.copyOf(events);

@@ -12,7 +12,6 @@ import java.util.List;
  *     {@code replicas} or {@code any} (replicas, or the primary if none is healthy); empty means {@code none}
  */
 public record TrafficClassSpec(String name, String target, List<String> pins, String fallback) {
-    /** Copies the list. */
     public TrafficClassSpec {
         pins = List.copyOf(pins);
     }

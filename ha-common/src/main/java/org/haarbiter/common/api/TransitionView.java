@@ -23,7 +23,6 @@ public record TransitionView(
         List<String> steps,
         List<String> notices) {
 
-    /** Copies the lists. */
     public TransitionView {
         changes = List.copyOf(changes);
         steps = List.copyOf(steps);
@@ -43,7 +42,6 @@ public record TransitionView(
     public record PendingChange(
             List<String> members, String setting, String current, String desired, String method, String reason) {
 
-        /** Copies the list. */
         public PendingChange {
             members = List.copyOf(members);
         }

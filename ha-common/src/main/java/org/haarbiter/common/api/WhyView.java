@@ -25,7 +25,6 @@ public record WhyView(
         List<Problem> problems,
         @Nullable CompletedSwitch lastSuccessfulSwitch,
         List<RuleView> rules) {
-    /** Copies the lists. */
     public WhyView {
         guarantees = List.copyOf(guarantees);
         stats = List.copyOf(stats);

@@ -19,7 +19,6 @@ import java.util.TreeMap;
  */
 public record ClusterNode(
         String name, long term, String cluster, SortedMap<String, HostPort> nodes, List<String> stats) {
-    /** Copies the collections. */
     public ClusterNode {
         nodes = Collections.unmodifiableSortedMap(new TreeMap<>(nodes));
         stats = List.copyOf(stats);

@@ -99,7 +99,6 @@ public record ConfigSnapshot(String kind, SortedMap<String, String> accounts, So
     public static final ConfigSnapshot UNKNOWN =
             new ConfigSnapshot("", Collections.emptySortedMap(), Collections.emptySortedMap());
 
-    /** Copies the maps. */
     public ConfigSnapshot {
         accounts = Collections.unmodifiableSortedMap(new TreeMap<>(accounts));
         settings = Collections.unmodifiableSortedMap(new TreeMap<>(settings));

@@ -35,7 +35,6 @@ public record Eligibility(
     /** The eligibility is unknown. */
     public static final Eligibility UNKNOWN = new Eligibility(List.of(), Collections.emptySortedMap(), "", -1, false);
 
-    /** Copies the collections. */
     public Eligibility {
         blockers = List.copyOf(blockers);
         connectivityFailures = Collections.unmodifiableSortedMap(new TreeMap<>(connectivityFailures));

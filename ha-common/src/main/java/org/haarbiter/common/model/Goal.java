@@ -39,22 +39,18 @@ public record Goal(
         return new Goal(term, epoch, new RoleGoal.Observe(true), "the group is released").withTask(task);
     }
 
-    /** See {@link RoleGoal#role}. */
     public TargetRole role() {
         return target.role();
     }
 
-    /** See {@link RoleGoal#source}. */
     public @Nullable HostPort source() {
         return target.source();
     }
 
-    /** See {@link RoleGoal#leaseMillis}. */
     public long leaseMillis() {
         return target.leaseMillis();
     }
 
-    /** See {@link RoleGoal#peers}. */
     public PeerList peers() {
         return target.peers();
     }
@@ -69,12 +65,10 @@ public record Goal(
         return target instanceof RoleGoal.Replica replica ? replica.primaryPosition() : null;
     }
 
-    /** See {@link RoleGoal.Observe#released}. */
     public boolean released() {
         return target instanceof RoleGoal.Observe observe && observe.released();
     }
 
-    /** See {@link RoleGoal.Rebuild#automatic}. */
     public boolean isAutomaticRebuild() {
         return target instanceof RoleGoal.Rebuild rebuild && rebuild.automatic();
     }

@@ -18,7 +18,6 @@ public record HeartbeatResponse(long session, long sequence, Goal goal) {
         return new HeartbeatResponse(session, Long.MAX_VALUE, goal);
     }
 
-    /** See {@link #advisory}. */
     public boolean isAdvisory() {
         return sequence == Long.MAX_VALUE;
     }

@@ -50,7 +50,6 @@ public record MemberReport(
     /** The {@link #priority} of a member that is promoted only as a last resort. */
     public static final int LAST_PRIORITY = 10_000;
 
-    /** Copies the lists. */
     public MemberReport {
         usage = List.copyOf(usage);
         problems = List.copyOf(problems);
@@ -148,57 +147,46 @@ public record MemberReport(
     public record DataStatus(
             boolean historyComplete, DataValidity validity, String errantTransactions, boolean unconfirmedStart) {}
 
-    /** See {@link Identity#group}. */
     public String group() {
         return identity.group();
     }
 
-    /** See {@link Identity#member}. */
     public String member() {
         return identity.member();
     }
 
-    /** See {@link Identity#site}. */
     public String site() {
         return identity.site();
     }
 
-    /** See {@link Identity#engine}. */
     public String engine() {
         return identity.engine();
     }
 
-    /** See {@link Identity#protocol}. */
     public ReplicationProtocol protocol() {
         return identity.protocol();
     }
 
-    /** See {@link Identity#address}. */
     public HostPort address() {
         return identity.address();
     }
 
-    /** See {@link Epochs#acceptedTerm}. */
     public long acceptedTerm() {
         return epochs.acceptedTerm();
     }
 
-    /** See {@link Epochs#acceptedEpoch}. */
     public long acceptedEpoch() {
         return epochs.acceptedEpoch();
     }
 
-    /** See {@link Epochs#sealedEpoch}. */
     public long sealedEpoch() {
         return epochs.sealedEpoch();
     }
 
-    /** See {@link Epochs#fencedEpoch}. */
     public long fencedEpoch() {
         return epochs.fencedEpoch();
     }
 
-    /** See {@link Epochs#writableEpoch}. */
     public long writableEpoch() {
         return epochs.writableEpoch();
     }
@@ -208,7 +196,6 @@ public record MemberReport(
         return problems.stream().map(Problem::text).collect(Collectors.joining(" "));
     }
 
-    /** See {@link DataStatus#errantTransactions}. */
     public String errantTransactions() {
         return data.errantTransactions();
     }

@@ -33,7 +33,6 @@ public record PeerLeaseStatus(
     public static final PeerLeaseStatus NONE =
             new PeerLeaseStatus(null, List.of(), 0, false, -1, EpochStamp.NONE, 0, 0);
 
-    /** Copies the list. */
     public PeerLeaseStatus {
         peerNames = List.copyOf(peerNames);
     }

@@ -14,7 +14,6 @@ public record PeerList(List<Peer> peers, boolean leaseEnabled) {
     /** The empty list, which allows no peer lease. */
     public static final PeerList NONE = new PeerList(List.of(), false);
 
-    /** Copies the list. */
     public PeerList {
         peers = List.copyOf(peers);
     }

@@ -23,7 +23,6 @@ public record PreparationStatus(
     /** The maximum size of each list. Further changes are reported once the first ones have been applied. */
     public static final int MAX_ENTRIES = 100;
 
-    /** Copies the first {@value #MAX_ENTRIES} entries of each list. */
     public PreparationStatus {
         changes = changes.stream().limit(MAX_ENTRIES).toList();
         sourceAddresses = sourceAddresses.stream().limit(MAX_ENTRIES).toList();

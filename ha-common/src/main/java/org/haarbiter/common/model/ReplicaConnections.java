@@ -35,7 +35,6 @@ public record ReplicaConnections(int syncReplicas, List<Connection> connections)
         }
     }
 
-    /** Copies and sorts the list. */
     public ReplicaConnections {
         connections = connections.stream()
                 .sorted(Comparator.comparing(Connection::address).thenComparing(Connection::serverId))

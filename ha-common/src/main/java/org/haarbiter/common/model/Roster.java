@@ -28,7 +28,6 @@ public record Roster(
     /** The roster of a process that has received none. */
     public static final Roster EMPTY = new Roster(0, new TreeMap<>(), new TreeMap<>(), new TreeSet<>());
 
-    /** Copies the collections. */
     public Roster {
         masters = Collections.unmodifiableSortedMap(new TreeMap<>(masters));
         removed = Collections.unmodifiableSortedMap(new TreeMap<>(removed));

@@ -15,7 +15,6 @@ public record VirtualIpStatus(List<String> addresses, boolean held) {
     /** The status of an agent without virtual IP addresses. */
     public static final VirtualIpStatus NONE = new VirtualIpStatus(List.of(), false);
 
-    /** Copies the list. */
     public VirtualIpStatus {
         addresses = List.copyOf(addresses);
     }

@@ -31,7 +31,6 @@ public record CertificateNames(List<String> names, List<String> units, List<Stri
     private static final int SAN_URI = 6;
     private static final int SAN_IP = 7;
 
-    /** Copies the lists. */
     public CertificateNames {
         names = List.copyOf(names);
         units = List.copyOf(units);

@@ -29,7 +29,6 @@ public record ConsoleSettings(
     /** No other scheme: {@code javascript:} would run in the page. */
     private static final Pattern LINK = Pattern.compile("https?://(?:[^\\s{}]|\\{(?:group|member|site)\\}){1,1000}");
 
-    /** Copies the links. */
     public ConsoleSettings {
         links = Collections.unmodifiableSortedMap(new TreeMap<>(links));
         clusters = Collections.unmodifiableSortedMap(new TreeMap<>(clusters));

@@ -41,7 +41,6 @@ public record MasterInfo(
         Function<String, WhyView.@Nullable CompletedSwitch> lastSwitch,
         Function<String, List<Problem>> groupProblems,
         List<Problem> fleetProblems) {
-    /** Copies the collections. */
     public MasterInfo {
         masters = List.copyOf(masters);
 

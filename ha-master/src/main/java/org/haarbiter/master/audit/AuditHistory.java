@@ -59,7 +59,6 @@ public final class AuditHistory {
      * @param fromMillis the time from which the range is complete
      */
     public record Range(List<AuditEvent> events, long fromMillis) {
-        /** Copies the list. */
         public Range {
             events = List.copyOf(events);
         }

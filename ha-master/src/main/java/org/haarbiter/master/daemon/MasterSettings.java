@@ -99,7 +99,6 @@ public record MasterSettings(
 
     private static final Pattern LABEL_WITH_GROUP = Pattern.compile("[A-Za-z0-9_.-]*\\{group\\}[A-Za-z0-9_.-]*");
 
-    /** Copies the masters. */
     public MasterSettings {
         masters = Collections.unmodifiableSortedMap(new TreeMap<>(masters));
     }

@@ -65,7 +65,6 @@ public final class DnsPublisher implements AutoCloseable {
         PublishStatus(DesiredRecords desired, boolean served, String detail, List<VerificationResult> results) {
             this(desired, served, detail, results, System.currentTimeMillis());
         }
-        /** Copies the results. */
         public PublishStatus {
             results = List.copyOf(results);
         }

@@ -34,7 +34,6 @@ public record EmbeddedDnsSettings(
     private static final String EXTERNAL = "external";
     private static final Pattern IP_LITERAL = Pattern.compile("[0-9a-fA-F.:]+");
 
-    /** Copies the collections. */
     public EmbeddedDnsSettings {
         servers = List.copyOf(servers);
         nameServers = Collections.unmodifiableSortedMap(new TreeMap<>(nameServers));

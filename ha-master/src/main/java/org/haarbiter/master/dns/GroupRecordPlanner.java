@@ -36,7 +36,6 @@ public record GroupRecordPlanner(String writeName, String readName, int ttlSecon
      * @param problems traffic classes without a healthy pinned member, and members without an IP address
      */
     public record Plan(DesiredRecords records, List<Problem> problems) {
-        /** Copies the problems. */
         public Plan {
             problems = List.copyOf(problems);
         }

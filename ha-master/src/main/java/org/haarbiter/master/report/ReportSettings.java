@@ -40,7 +40,6 @@ public record ReportSettings(
             Pattern.compile("[A-Za-z0-9_+='-]+(\\.[A-Za-z0-9_+='-]+)*@[A-Za-z0-9-]+(\\.[A-Za-z0-9-]+)*");
     private static final String ADDRESS_EXPECTED = "a mail address such as dba@example.com";
 
-    /** Copies the list. */
     public ReportSettings {
         schedules = List.copyOf(schedules);
     }

@@ -27,7 +27,6 @@ sealed interface RespReply {
 
     /** A list. */
     record Array(List<RespReply> items) implements RespReply {
-        /** Copies the list. */
         public Array {
             items = List.copyOf(items);
         }
@@ -38,7 +37,6 @@ sealed interface RespReply {
 
     /** A message to a subscriber; in version 2 an ordinary list. */
     record Push(List<RespReply> items) implements RespReply {
-        /** Copies the list. */
         public Push {
             items = List.copyOf(items);
         }

@@ -25,7 +25,6 @@ import org.jspecify.annotations.Nullable;
  */
 record SentinelGroup(
         String name, long epoch, HostPort primary, boolean down, List<Replica> replicas, String failoverBlocker) {
-    /** Copies the list. */
     public SentinelGroup {
         replicas = List.copyOf(replicas);
     }

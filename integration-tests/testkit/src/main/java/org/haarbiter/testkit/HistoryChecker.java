@@ -47,7 +47,6 @@ public final class HistoryChecker {
      * @param respondedNanos the time just after the rows were read
      */
     public record Read(HostPort server, List<Long> latestIds, long sentNanos, long respondedNanos) {
-        /** Copies the list. */
         public Read {
             latestIds = List.copyOf(latestIds);
         }
@@ -93,7 +92,6 @@ public final class HistoryChecker {
             double lostMillis,
             List<SplitBrainWrite> splitBrainWrites,
             List<StaleRead> staleReads) {
-        /** Copies the collections. */
         public CheckResult {
             lost = Collections.unmodifiableSortedSet(new TreeSet<>(lost));
             splitBrainWrites = List.copyOf(splitBrainWrites);

@@ -18,7 +18,6 @@ import org.haarbiter.common.model.HostPort;
 public record ServerSpec(
         String name, HostPort address, int adminPort, int serverId, Path workDir, Host host, List<String> settings) {
 
-    /** Copies the list. */
     public ServerSpec {
         settings = List.copyOf(settings);
     }

@@ -81,7 +81,6 @@ public final class WriteWorkload implements AutoCloseable {
      * @param group the master name in Sentinel's configuration
      */
     public record Sentinels(List<HostPort> addresses, String group) implements Target {
-        /** Copies the list. */
         public Sentinels {
             addresses = List.copyOf(addresses);
         }
@@ -93,7 +92,6 @@ public final class WriteWorkload implements AutoCloseable {
      * @param members the members' addresses
      */
     public record AnyMember(List<HostPort> members) implements Target {
-        /** Copies the list. */
         public AnyMember {
             members = List.copyOf(members);
         }

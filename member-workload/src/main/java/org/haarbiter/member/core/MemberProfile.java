@@ -8,7 +8,6 @@ import java.util.List;
  * @param version incremented with each change, so the higher version is the newer one
  */
 public record MemberProfile(long id, long version, List<Account> accounts) {
-    /** Copies the list. */
     public MemberProfile {
         accounts = List.copyOf(accounts);
     }

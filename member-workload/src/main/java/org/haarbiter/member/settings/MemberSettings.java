@@ -63,7 +63,6 @@ public record MemberSettings(
             @Nullable Path ca,
             int graceMillis,
             int connections) {
-        /** Copies the list. */
         public Access {
             dns = List.copyOf(dns);
         }

@@ -46,7 +46,6 @@ public final class GroupRecords {
      *     is a manual edit and the read-back detects it
      */
     public record PublishedState(@Nullable String text, long epoch, Set<RecordKey> absent) {
-        /** Copies the set. */
         public PublishedState {
             absent = Set.copyOf(absent);
         }

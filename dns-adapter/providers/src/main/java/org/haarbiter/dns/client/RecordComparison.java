@@ -31,7 +31,6 @@ public record RecordComparison(
         List<Difference> differences,
         @Nullable PublishedState published,
         @Nullable DnsReply failedReply) {
-    /** Copies the list. */
     public RecordComparison {
         differences = List.copyOf(differences);
     }

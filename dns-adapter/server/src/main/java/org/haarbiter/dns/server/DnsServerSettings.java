@@ -70,7 +70,6 @@ public record DnsServerSettings(
      * @param secondaries the servers that are notified of each change
      */
     public record Zone(List<String> transferKeys, List<Cidr> transferNetworks, List<Secondary> secondaries) {
-        /** Copies the lists. */
         public Zone {
             transferKeys = transferKeys.stream().map(DnsNameSyntax::absolute).toList();
             transferNetworks = List.copyOf(transferNetworks);
@@ -110,7 +109,6 @@ public record DnsServerSettings(
          */
         public static final RateLimit DEFAULTS = new RateLimit(5_000, 2, List.of());
 
-        /** Copies the list. */
         public RateLimit {
             exempt = List.copyOf(exempt);
         }

@@ -106,7 +106,6 @@ public sealed interface RecordData {
      * @param strings one or more, each at most 255 bytes in UTF-8
      */
     record Text(List<String> strings) implements RecordData {
-        /** Copies the list. */
         public Text {
             strings = List.copyOf(strings);
         }

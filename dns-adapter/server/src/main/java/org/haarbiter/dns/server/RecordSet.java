@@ -28,7 +28,6 @@ public record RecordSet(
     /** The region key of the default answer. */
     public static final String DEFAULT_REGION = "";
 
-    /** Copies the collections and removes duplicate records. */
     public RecordSet {
         defaultRecords = distinct(defaultRecords);
         TreeMap<String, List<RecordData>> copy = new TreeMap<>();

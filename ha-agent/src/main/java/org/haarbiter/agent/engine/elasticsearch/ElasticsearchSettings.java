@@ -54,7 +54,6 @@ public record ElasticsearchSettings(
      */
     private static final int CLUSTER_FENCE_MILLIS = 1_200;
 
-    /** Copies the list and validates the values; throws {@link IllegalArgumentException} with the offending value. */
     public ElasticsearchSettings {
         aliases = List.copyOf(aliases);
         if (aliases.isEmpty()) {

@@ -117,7 +117,6 @@ public enum ReplicationProtocol {
                         + " attached";
     }
 
-    /** See {@link PositionFormat#unit}. */
     public String unit() {
         return format.unit();
     }

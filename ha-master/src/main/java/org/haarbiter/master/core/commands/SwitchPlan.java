@@ -49,7 +49,6 @@ public record SwitchPlan(
 
     private static final String ACTOR = "plan";
 
-    /** Copies the lists. */
     public SwitchPlan {
         candidates = List.copyOf(candidates);
         warnings = List.copyOf(warnings);

@@ -14,7 +14,6 @@ import org.jspecify.annotations.Nullable;
  */
 public record EndpointReport(SortedMap<String, GroupResults> groups) {
 
-    /** Copies the groups. */
     public EndpointReport {
         groups = Collections.unmodifiableSortedMap(new TreeMap<>(groups));
     }
@@ -27,7 +26,6 @@ public record EndpointReport(SortedMap<String, GroupResults> groups) {
      * @param results the results by endpoint; an endpoint without a recent result is absent
      */
     public record GroupResults(long setIndex, SortedMap<String, CheckResult> results) {
-        /** Copies the results. */
         public GroupResults {
             results = Collections.unmodifiableSortedMap(new TreeMap<>(results));
         }

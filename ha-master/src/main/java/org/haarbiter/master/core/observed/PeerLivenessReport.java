@@ -19,7 +19,6 @@ public record PeerLivenessReport(
         SortedSet<MemberName> lostPrimaries,
         int reachableCount) {
 
-    /** Copies the sets. */
     public PeerLivenessReport {
         queried = Collections.unmodifiableSortedSet(new TreeSet<>(queried));
         reachable = Collections.unmodifiableSortedSet(new TreeSet<>(reachable));

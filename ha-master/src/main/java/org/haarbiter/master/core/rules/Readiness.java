@@ -27,7 +27,6 @@ import org.jspecify.annotations.Nullable;
  */
 public record Readiness(List<String> candidates, int spareReplicas, List<Problem> blockers, Remedy remedy) {
 
-    /** Copies the collections. */
     public Readiness {
         candidates = List.copyOf(candidates);
         blockers = List.copyOf(blockers);

@@ -29,7 +29,6 @@ public record ChangeHistory(List<Change> entries, @Nullable Pause freeze) {
     /** After these commands, a group of the same name may be another group. */
     private static final Set<String> GROUP_ENDING_COMMANDS = Set.of("delete-group", "release", "hand-over-group");
 
-    /** Copies the list. */
     public ChangeHistory {
         entries = List.copyOf(entries);
     }

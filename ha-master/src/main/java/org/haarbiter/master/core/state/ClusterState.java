@@ -51,7 +51,6 @@ public record ClusterState(
     /** The number of audit events kept in the state, so that a master restored from a snapshot has them. */
     public static final int MAX_RECENT_EVENTS = 2_000;
 
-    /** Copies the collections. */
     public ClusterState {
         groups = persistent(groups);
         registered = persistent(registered);

@@ -23,7 +23,6 @@ public final class DnsEntries {
     @LogEntry.Kind("dns-published")
     public record DnsPublished(String group, long epoch, SortedMap<String, Long> phaseMicros, long timestampMillis)
             implements AtEpoch {
-        /** Copies the durations. */
         public DnsPublished {
             phaseMicros = Collections.unmodifiableSortedMap(new TreeMap<>(phaseMicros));
         }
@@ -150,7 +149,6 @@ public final class DnsEntries {
     @LogEntry.Kind("serving-changed")
     public record ServingChanged(SortedMap<String, ServingMembers> changes, long timestampMillis)
             implements AtAnyEpoch {
-        /** Copies the changes. */
         public ServingChanged {
             changes = Collections.unmodifiableSortedMap(new TreeMap<>(changes));
         }
@@ -272,7 +270,6 @@ public final class DnsEntries {
      */
     @LogEntry.Kind("endpoint-dns-removed")
     public record EndpointDnsRemoved(SortedMap<String, Long> removed, long timestampMillis) implements AtAnyEpoch {
-        /** Copies the names. */
         public EndpointDnsRemoved {
             removed = Collections.unmodifiableSortedMap(new TreeMap<>(removed));
         }
@@ -299,7 +296,6 @@ public final class DnsEntries {
      */
     @LogEntry.Kind("group-dns-removed")
     public record GroupDnsRemoved(SortedMap<String, Long> epochs, long timestampMillis) implements AtAnyEpoch {
-        /** Copies the epochs. */
         public GroupDnsRemoved {
             epochs = Collections.unmodifiableSortedMap(new TreeMap<>(epochs));
         }
@@ -336,13 +332,11 @@ public final class DnsEntries {
          * @param verdicts the verdicts, by endpoint
          */
         public record GroupVerdicts(long setIndex, SortedMap<String, EndpointGroup.HealthVerdict> verdicts) {
-            /** Copies the verdicts. */
             public GroupVerdicts {
                 verdicts = Collections.unmodifiableSortedMap(new TreeMap<>(verdicts));
             }
         }
 
-        /** Copies the changes. */
         public EndpointHealthChanged {
             changes = Collections.unmodifiableSortedMap(new TreeMap<>(changes));
         }

@@ -59,7 +59,6 @@ public record EndpointGroup(
         FIRST
     }
 
-    /** Copies the collections. */
     public EndpointGroup {
         loads = Collections.unmodifiableSortedMap(new TreeMap<>(loads));
         endpoints = Collections.unmodifiableSortedMap(new TreeMap<>(endpoints));

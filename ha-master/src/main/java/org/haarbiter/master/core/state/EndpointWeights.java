@@ -25,7 +25,6 @@ public record EndpointWeights(SortedMap<String, SortedMap<String, Integer>> perM
      */
     private static final long PARTS_PER_UNIT = 1_000_000;
 
-    /** Copies the collections. */
     public EndpointWeights {
         TreeMap<String, SortedMap<String, Integer>> copies = new TreeMap<>();
         perMille.forEach(

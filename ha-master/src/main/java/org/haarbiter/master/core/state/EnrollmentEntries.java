@@ -105,7 +105,6 @@ public final class EnrollmentEntries {
     /** The leader has found that the roster differs from Raft's members, whose Raft addresses these are. */
     @LogEntry.Kind("roster-changed")
     public record RosterChanged(List<HostPort> members, long timestampMillis) implements AtAnyEpoch {
-        /** Copies the members. */
         public RosterChanged {
             members = List.copyOf(members);
         }

@@ -39,7 +39,6 @@ public record Enrollments(SortedMap<String, Token> tokens, SortedMap<String, Hol
      * @param hosts the hosts that an agent may claim besides the address that it connects from
      */
     public record Token(String id, String hash, String group, List<String> hosts, long expiresAtMillis, String actor) {
-        /** Copies the hosts. */
         public Token {
             hosts = List.copyOf(hosts);
         }
@@ -59,7 +58,6 @@ public record Enrollments(SortedMap<String, Token> tokens, SortedMap<String, Hol
             List<String> hosts,
             long expiresAtMillis,
             @Nullable MasterAddresses addresses) {
-        /** Copies the lists. */
         public Holder {
             keyIds = List.copyOf(keyIds);
             hosts = List.copyOf(hosts);
@@ -80,7 +78,6 @@ public record Enrollments(SortedMap<String, Token> tokens, SortedMap<String, Hol
         }
     }
 
-    /** Copies the collections. */
     public Enrollments {
         tokens = ClusterState.persistent(tokens);
         holders = ClusterState.persistent(holders);

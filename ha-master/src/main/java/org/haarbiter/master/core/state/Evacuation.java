@@ -57,7 +57,6 @@ public record Evacuation(
         END
     }
 
-    /** Copies the groups. */
     public Evacuation {
         movedGroups = Collections.unmodifiableSortedMap(new TreeMap<>(movedGroups));
     }

@@ -265,7 +265,6 @@ public final class FleetEntries {
             SortedMap<String, String> details,
             long timestampMillis)
             implements AtAnyEpoch {
-        /** Copies the details. */
         public HookFinished {
             details = Collections.unmodifiableSortedMap(new TreeMap<>(details));
         }

@@ -14,7 +14,6 @@ import org.haarbiter.common.model.position.ReplicationProtocol;
  * @param reused true once a primary may have reused GTIDs beyond the position. They then no longer identify the member's data
  */
 public record Fork(String position, List<String> writers, boolean reused) {
-    /** Copies the list. */
     public Fork {
         writers = List.copyOf(writers);
     }

@@ -47,7 +47,6 @@ public record Group(
         PendingHooks pendingHooks,
         @Nullable UnfinishedSwitch unfinishedSwitch) {
 
-    /** Copies the collections. */
     public Group {
         members = Collections.unmodifiableSortedMap(new TreeMap<>(members));
     }
@@ -80,7 +79,6 @@ public record Group(
             SortedSet<String> peers,
             String unmanagedAcks,
             long configEpoch) {
-        /** Copies the collection. */
         public PrimaryTerm {
             peers = Collections.unmodifiableSortedSet(new TreeSet<>(peers));
         }
@@ -94,7 +92,6 @@ public record Group(
      * @param publishedEpoch the latest epoch whose DNS records were verified on every server
      */
     public record DnsState(SortedMap<String, TrafficClass> classes, ServingMembers serving, long publishedEpoch) {
-        /** Copies the collection. */
         public DnsState {
             classes = Collections.unmodifiableSortedMap(new TreeMap<>(classes));
         }
@@ -108,7 +105,6 @@ public record Group(
      * @param overrides the fenced members and the scheduled switchover
      */
     public record Maintenance(@Nullable Pause pause, SortedMap<String, Pause> downtimes, OperatorOverrides overrides) {
-        /** Copies the collection. */
         public Maintenance {
             downtimes = Collections.unmodifiableSortedMap(new TreeMap<>(downtimes));
         }
@@ -133,22 +129,18 @@ public record Group(
     public record History(
             ConsecutiveFailovers consecutiveFailovers, WriterHistory writerHistory, MembershipHistory membership) {}
 
-    /** See {@link PrimaryTerm#primary}. */
     public String primary() {
         return primaryTerm.primary();
     }
 
-    /** See {@link PrimaryTerm#primaryInstance}. */
     public String primaryInstance() {
         return primaryTerm.primaryInstance();
     }
 
-    /** See {@link PrimaryTerm#requiredAcks}. */
     public int requiredAcks() {
         return primaryTerm.requiredAcks();
     }
 
-    /** See {@link PrimaryTerm#minPosition}. */
     public String minPosition() {
         return primaryTerm.minPosition();
     }
@@ -158,7 +150,6 @@ public record Group(
         return protocol.parse(primaryTerm.minPosition());
     }
 
-    /** See {@link PrimaryTerm#peers}. */
     public SortedSet<String> peers() {
         return primaryTerm.peers();
     }

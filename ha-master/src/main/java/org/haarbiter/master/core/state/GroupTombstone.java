@@ -23,7 +23,6 @@ public record GroupTombstone(
         boolean dnsRemoved,
         String ownerCluster,
         @Nullable Group released) {
-    /** Copies the names. */
     public GroupTombstone {
         classes = Collections.unmodifiableSortedSet(new TreeSet<>(classes));
     }

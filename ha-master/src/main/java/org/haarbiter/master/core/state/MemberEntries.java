@@ -52,7 +52,6 @@ public final class MemberEntries {
             String evidence,
             long timestampMillis)
             implements AtAnyEpoch {
-        /** Copies the members. */
         public GroupAdopted {
             members = Collections.unmodifiableSortedMap(new TreeMap<>(members));
         }
@@ -372,7 +371,6 @@ public final class MemberEntries {
     public record AddressesConfirmed(
             String group, SortedMap<String, Move> moves, String actor, String reason, long timestampMillis)
             implements OfGroup {
-        /** Copies the moves. */
         public AddressesConfirmed {
             moves = Collections.unmodifiableSortedMap(new TreeMap<>(moves));
         }
@@ -430,7 +428,6 @@ public final class MemberEntries {
          */
         public record Limits(int maxConcurrent, int maxMibPerSecond) {}
 
-        /** Copies the evidence. */
         public RebuildStarted {
             evidence = Collections.unmodifiableSortedMap(new TreeMap<>(evidence));
         }

@@ -20,7 +20,6 @@ public record MembershipHistory(
     /** The history of a group from which no member was removed. */
     public static final MembershipHistory NONE = new MembershipHistory(0, 1, new TreeSet<>(), true, Revisions.NONE);
 
-    /** Copies the names. */
     public MembershipHistory {
         removed = Collections.unmodifiableSortedSet(new TreeSet<>(removed));
     }

@@ -19,7 +19,6 @@ public record OperatorOverrides(
     /** No overrides. */
     public static final OperatorOverrides NONE = new OperatorOverrides(new TreeMap<>(), null, false);
 
-    /** Copies the members. */
     public OperatorOverrides {
         fenced = Collections.unmodifiableSortedMap(new TreeMap<>(fenced));
     }

@@ -95,7 +95,6 @@ public record PendingHooks(List<Switch> switches) {
             String reason,
             @Nullable Proof proof) {}
 
-    /** Copies the list. */
     public PendingHooks {
         switches = List.copyOf(switches);
     }

@@ -87,7 +87,6 @@ public sealed interface Phase {
      */
     record CatchUp(String donor, String position, SortedSet<String> replicas, Proof proof) {
 
-        /** Copies the replicas. */
         public CatchUp {
             replicas = Collections.unmodifiableSortedSet(new TreeSet<>(replicas));
         }

@@ -102,7 +102,6 @@ public final class PolicyEntries {
     @LogEntry.Kind("peers-changed")
     public record PeersChanged(String group, long epoch, SortedSet<String> peers, long timestampMillis)
             implements AtEpoch {
-        /** Copies the peers. */
         public PeersChanged {
             peers = Collections.unmodifiableSortedSet(new TreeSet<>(peers));
         }

@@ -17,7 +17,6 @@ public record PromotionPolicy(SitePolicy sitePolicy, long catchUpTimeoutMillis, 
     /** No member is preferred. */
     public static final PromotionPolicy DEFAULT = new PromotionPolicy(SitePolicy.ANY, 5_000, new TreeMap<>());
 
-    /** Copies the priorities, and drops those that equal the default. */
     public PromotionPolicy {
         priorities = new TreeMap<>(priorities);
         priorities.values().removeIf(priority -> priority == PolicyPatch.DEFAULT_PROMOTION_PRIORITY);

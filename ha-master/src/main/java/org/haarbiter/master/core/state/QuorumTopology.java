@@ -17,7 +17,6 @@ public record QuorumTopology(String self, SortedMap<String, String> sites) {
     /** A single master. */
     public static final QuorumTopology SINGLE = new QuorumTopology("m1", new TreeMap<>());
 
-    /** Copies the sites. */
     public QuorumTopology {
         sites = Collections.unmodifiableSortedMap(new TreeMap<>(sites));
     }

@@ -30,7 +30,6 @@ public record RegisteredGroup(
         String reason,
         long timestampMillis) {
 
-    /** Copies the members. */
     public RegisteredGroup {
         members = Collections.unmodifiableSortedSet(new TreeSet<>(members));
         if (members.isEmpty()) {

@@ -18,7 +18,6 @@ public record ReportState(SortedMap<String, Long> delivered, List<DailyUsage> us
     /** The state before the first entry. */
     public static final ReportState EMPTY = new ReportState(new TreeMap<>(), List.of());
 
-    /** Copies the collections. */
     public ReportState {
         delivered = ClusterState.persistent(delivered);
         usage = List.copyOf(usage);
@@ -36,7 +35,6 @@ public record ReportState(SortedMap<String, Long> delivered, List<DailyUsage> us
      * @param groups the peaks by group
      */
     public record DailyUsage(long timestampMillis, SortedMap<String, Peaks> groups) {
-        /** Copies the map. */
         public DailyUsage {
             groups = ClusterState.persistent(groups);
         }

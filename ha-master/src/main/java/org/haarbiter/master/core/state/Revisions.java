@@ -18,7 +18,6 @@ public record Revisions(long newest, List<Long> tokens) {
     /** A failover and the rejoin of the old primary take about five decisions. */
     private static final int MAX_TOKENS = 64;
 
-    /** Copies the tokens. */
     public Revisions {
         tokens = List.copyOf(tokens);
     }

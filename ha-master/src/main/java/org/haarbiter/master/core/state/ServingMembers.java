@@ -18,7 +18,6 @@ import java.util.TreeSet;
  */
 public record ServingMembers(SortedSet<String> healthy, SortedMap<String, SortedSet<String>> hosts) {
 
-    /** Copies the collections. */
     public ServingMembers {
         healthy = Collections.unmodifiableSortedSet(new TreeSet<>(healthy));
         TreeMap<String, SortedSet<String>> copies = new TreeMap<>();

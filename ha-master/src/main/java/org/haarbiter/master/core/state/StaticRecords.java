@@ -21,7 +21,6 @@ public record StaticRecords(String name, String type, String region, int ttlSeco
 
     private static final String CNAME = "CNAME";
 
-    /** Copies the values. */
     public StaticRecords {
         values = List.copyOf(values);
     }

@@ -181,7 +181,6 @@ public final class SwitchEntries {
             return baseEpoch;
         }
 
-        /** Copies the evidence. */
         public SwitchStarted {
             evidence = Collections.unmodifiableSortedMap(new TreeMap<>(evidence));
             if (switchover && target == null) {
@@ -319,7 +318,6 @@ public final class SwitchEntries {
             SortedMap<String, String> evidence,
             long timestampMillis)
             implements AtEpoch {
-        /** Copies the collections. */
         public CandidateSelected {
             compatible = Collections.unmodifiableSortedSet(new TreeSet<>(compatible));
             phaseMicros = Collections.unmodifiableSortedMap(new TreeMap<>(phaseMicros));
@@ -414,7 +412,6 @@ public final class SwitchEntries {
     @LogEntry.Kind("switch-completed")
     public record SwitchCompleted(String group, long epoch, SortedMap<String, Long> phaseMicros, long timestampMillis)
             implements AtEpoch {
-        /** Copies the durations. */
         public SwitchCompleted {
             phaseMicros = Collections.unmodifiableSortedMap(new TreeMap<>(phaseMicros));
         }

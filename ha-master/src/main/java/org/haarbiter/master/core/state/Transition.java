@@ -29,7 +29,6 @@ public record Transition(
     /** Describes the step that ends a suspension of the acks. */
     public static final String ACKS_RESUMED = "writes depend on a replica again";
 
-    /** Copies the names. */
     public Transition {
         restarted = Collections.unmodifiableSortedSet(new TreeSet<>(restarted));
     }
@@ -49,7 +48,6 @@ public record Transition(
      */
     public record Request(Purpose purpose, boolean noSwitchover, SortedSet<String> members, String actor) {
 
-        /** Copies the names. */
         public Request {
             members = Collections.unmodifiableSortedSet(new TreeSet<>(members));
         }
@@ -62,7 +60,6 @@ public record Transition(
      */
     public record Assignment(Action action, int stage, String instance, SortedSet<String> members, String description) {
 
-        /** Copies the names. */
         public Assignment {
             members = Collections.unmodifiableSortedSet(new TreeSet<>(members));
         }
@@ -90,7 +87,6 @@ public record Transition(
                         0);
     }
 
-    /** See {@link Request#purpose}. */
     public Purpose purpose() {
         return request.purpose();
     }

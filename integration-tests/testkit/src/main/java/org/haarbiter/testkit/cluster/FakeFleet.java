@@ -139,12 +139,10 @@ public final class FakeFleet implements AutoCloseable {
         var unused = loop(group).executor().schedule(member::start, pause.toMillis(), TimeUnit.MILLISECONDS);
     }
 
-    /** See {@link FakeAgent.GroupState#expiredLeases}. */
     public int expiredLeases() {
         return groupStates.stream().mapToInt(group -> group.expiredLeases.get()).sum();
     }
 
-    /** See {@link FakeAgent.GroupState#leaseOverlaps}. */
     public int leaseOverlaps() {
         return groupStates.stream().mapToInt(group -> group.leaseOverlaps.get()).sum();
     }

@@ -47,7 +47,6 @@ public final class CancelledCommitTracker {
         }
     }
 
-    /** See {@link org.haarbiter.common.model.AckStatus#cancelledUpTo}. */
     public String position() {
         return position;
     }
