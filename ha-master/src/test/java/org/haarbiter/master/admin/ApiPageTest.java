@@ -45,7 +45,7 @@ class ApiPageTest {
                 readJavadoc(file);
             }
         }
-        for (String name : List.of("Problem", "ProblemCode", "Severity")) {
+        for (String name : List.of("DataLoss", "Problem", "ProblemCode", "Proof", "Severity")) {
             readJavadoc(COMMON.resolve("model/" + name + ".java"));
         }
         readJavadoc(ADMIN.resolve("AdminHandlers.java"));

@@ -1143,7 +1143,8 @@ final class MasterScenario {
         String suffix = "";
         if (entry instanceof SwitchEntries.CandidateSelected selected) {
             suffix = ": " + selected.candidate() + " up to " + selected.targetPosition() + ", compatible: "
-                    + selected.compatible();
+                    + selected.compatible() + ", " + selected.proof().basis().label() + ", loss: "
+                    + selected.proof().loss().describe();
         }
         return ScenarioFile.kind(entry.getClass()) + suffix;
     }

@@ -9,6 +9,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import org.haarbiter.common.model.DataLoss;
 import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.Proof;
@@ -51,6 +52,8 @@ final class InvariantChecker {
     private static final long BOUND_SLACK_MILLIS = 1_200;
 
     static final String UNDER_REPLICATED = "4 acknowledged writes stay replicated";
+
+    static final String FALSE_CLAIM = "5 a switch admits its loss";
 
     static final String RESTORED_PROMOTED = "25 a restored member erases no replica";
     static final String CLONE_ACCEPTED = "26 a clone does not replace its original";
@@ -159,6 +162,12 @@ final class InvariantChecker {
 
         /** The writes that succeeded without an ack, because a client cancelled a commit. */
         final List<Long> cancelled = new ArrayList<>();
+
+        /** The loss that the latest selection of each epoch has claimed. */
+        final TreeMap<Long, DataLoss> claims = new TreeMap<>();
+
+        /** The writes that the latest writable server has acknowledged, under any durability policy. */
+        final List<Long> termWrites = new ArrayList<>();
 
         boolean diverged;
         long lastAckNanos = Long.MIN_VALUE;
@@ -300,6 +309,7 @@ final class InvariantChecker {
             }
         }
         if (entry instanceof SwitchEntries.CandidateSelected chosen && oldGroup != null) {
+            history.claims.put(chosen.epoch(), chosen.proof().loss());
             history.comparedAll |= chosen.proof().basis() == Proof.Basis.ALL_MEMBERS;
             history.choiceNanos = Math.max(0, world.eventQueue.now() - history.switchStartNanos);
             history.replicas = oldGroup.replicas().stream().map(Member::name).toList();
@@ -641,6 +651,25 @@ final class InvariantChecker {
         }
     }
 
+    /** Checks that a switch that claims no loss keeps the writes of the previous primary, in every engine and under every policy. */
+    private void checkClaim(GroupHistory history, SimServer server, long epoch) {
+        DataLoss claim = history.claims.get(epoch);
+        if (claim != null && !claim.mayLoseWrites()) {
+            for (long transaction : history.termWrites) {
+                // guarantees.md excludes writes during a drift of the settings, and restores that no master can detect.
+                if (!server.contains(transaction)
+                        && !history.ackedDuringDrift.contains(transaction)
+                        && !history.erased.contains(transaction)) {
+                    throw violation(
+                            FALSE_CLAIM,
+                            server.name + " became writable at epoch " + epoch + " without acknowledged write "
+                                    + SimServer.format(transaction) + ", but the proof claims no loss");
+                }
+            }
+        }
+        history.termWrites.clear();
+    }
+
     /** Checks that a master accepts a clone's agent only after the original agent's heartbeat has timed out. */
     void checkCloneTakeover(SimMaster master, SimServer original, long reportAgeNanos) {
         if (reportAgeNanos < HEARTBEAT_TIMEOUT_NANOS - SLACK_NANOS) {
@@ -674,12 +703,20 @@ final class InvariantChecker {
             checkRestartKeptHistory(history, server, epoch);
             checkRestoredPromotion(history, server, epoch);
         }
+        boolean newEpoch = epoch > history.promotedEpoch;
         history.promotedEpoch = epoch;
         history.lastPromoted = server;
-        if (!group.isLossless()) {
+        if (group.isLossless()) {
+            checkNoLoss(history, group, server, epoch);
+        } else {
             checkBoundedLoss(history, group, server, epoch);
-            return;
         }
+        if (newEpoch) {
+            checkClaim(history, server, epoch);
+        }
+    }
+
+    private void checkNoLoss(GroupHistory history, SimGroup group, SimServer server, long epoch) {
         if (history.lossAccepted && epoch >= history.lossEpoch) {
             history.ackedWrites.removeIf(t -> !server.contains(t));
             history.lossAccepted = false;
@@ -743,6 +780,9 @@ final class InvariantChecker {
                     .computeIfAbsent(server.name, name -> new ArrayList<>())
                     .add(transaction);
             return;
+        }
+        if (server == promoted) {
+            history.termWrites.add(transaction);
         }
         boolean lossless = group.isLossless();
         // An ack that was in flight when the replica was sealed may still arrive. That is safe if the new primary has

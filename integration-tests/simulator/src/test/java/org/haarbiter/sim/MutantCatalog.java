@@ -49,7 +49,24 @@ final class MutantCatalog {
                 description, file, List.of(original, replacement), RebuildFaults.FIRST_SEED, 1, 300, invariant);
     }
 
+    /** A mutant that understates what a switch loses. */
+    private static Mutant claimMutant(String description, String original, String replacement) {
+        return new Mutant(
+                description,
+                master("rules/ProofBuilder"),
+                List.of(original, replacement),
+                1,
+                1,
+                12_000,
+                InvariantChecker.FALSE_CLAIM);
+    }
+
     static final List<Mutant> DEFAULTS = List.of(
+            claimMutant(
+                    "the promotion of a lagging replica claims no loss",
+                    "DataLoss.bounded(policy.maxLagMillis()) : DataLoss.UNKNOWN",
+                    "DataLoss.NONE : DataLoss.NONE"),
+            claimMutant("a switch omits the loss of the one that it has superseded", "earlier.plus(loss)", "loss"),
             mutant(
                     ExtraFaults.EARLY_DETECTION,
                     "the leader grants a longer lease than it waits for",

@@ -35,6 +35,11 @@ final class CatchUpRules {
         if (failureReason != null) {
             return abort(snapshot, group.primary() + " failed during the preparation: " + failureReason);
         }
+        ReceivedReport primary = snapshot.reportOf(group.primary());
+        if (primary != null && primary.hasAcksDrift(group)) {
+            // Only a steady group logs the drift, and until then a failover would rely on acks that are not required.
+            return abort(snapshot, "the settings of " + group.primary() + " were changed externally");
+        }
         String candidate = preparing.candidate();
         ReceivedReport lastReport = snapshot.reportOf(candidate);
         if (lastReport == null || !snapshot.isInState(ServerState.RUNNING, candidate)) {

@@ -112,7 +112,11 @@ final class FailoverCatchUp {
                             ? "it caught up from " + catchUp.donor()
                             : "the catch-up of " + String.join(", ", catchUp.replicas()) + " was abandoned";
             return SelectionEntry.select(
-                    snapshot, best, best.received(), sealed, catchUp.proof().append("; " + outcome));
+                    snapshot,
+                    best,
+                    best.received(),
+                    sealed,
+                    ProofBuilder.reassess(snapshot, catchUp.proof()).append("; " + outcome));
         }
         return awaited.isEmpty() || !donorAvailable
                 ? null

@@ -1,5 +1,6 @@
 package org.haarbiter.master.core.rules;
 
+import java.util.List;
 import org.haarbiter.common.model.DataLoss;
 import org.haarbiter.common.model.Proof;
 import org.haarbiter.common.model.Proof.Basis;
@@ -32,7 +33,42 @@ final class ProofBuilder {
 
     /** The proof for a candidate that has every write that the old primary logged and acknowledged. */
     static Proof complete(GroupSnapshot snapshot, Basis basis, String explanation) {
-        return of(snapshot, basis, hasBrokenLog(snapshot) ? DataLoss.UNKNOWN : DataLoss.NONE, explanation);
+        Proof proof = reassess(snapshot, of(snapshot, basis, DataLoss.NONE, explanation));
+        return basis == Basis.OWN_HISTORY ? unlessRestored(snapshot, proof) : proof;
+    }
+
+    /** The proof for the old primary, unless it may have been restored. Replicas for which no commit waits cannot rule that out. */
+    private static Proof unlessRestored(GroupSnapshot snapshot, Proof proof) {
+        ReceivedReport primary = snapshot.reportOf(snapshot.adopted().primary());
+        return primary != null
+                        && !snapshot.adopted().commitsWait()
+                        && RestoreCheck.mayBeRestored(snapshot, primary, List.of())
+                ? new Proof(
+                        proof.basis(),
+                        DataLoss.UNKNOWN,
+                        proof.explanation() + ", unless it was restored from a snapshot")
+                : proof;
+    }
+
+    /** The proof, with what the old primary has reported of its log by now. */
+    static Proof reassess(GroupSnapshot snapshot, Proof proof) {
+        return proof.loss().kind() == DataLoss.Kind.UNKNOWN || !hasBrokenLog(snapshot)
+                ? proof
+                : new Proof(
+                        proof.basis(),
+                        DataLoss.UNKNOWN,
+                        proof.explanation() + "; but the log of "
+                                + snapshot.adopted().primary() + " was reset, closed or restored");
+    }
+
+    /** The proof for a candidate that discards these received transactions, if there are any. */
+    static Proof dropping(Proof proof, Position dropped) {
+        return dropped.isEmpty()
+                ? proof
+                : new Proof(
+                        Basis.OPERATOR,
+                        new DataLoss(DataLoss.Kind.UNKNOWN, 0, dropped.abbreviated()),
+                        proof.explanation() + "; but it cannot apply " + dropped.abbreviated());
     }
 
     /** The proof for an old primary that has lost nothing. */
@@ -47,15 +83,26 @@ final class ProofBuilder {
                         + " acknowledged since its log was reset, closed or restored may be lost (after a reset,"
                         + " a rebuild exports them to a file); no earlier write is lost"
                 : snapshot.adopted().lossSoFar().mayLoseWrites() ? "no further write is lost" : "lossless";
-        return complete(snapshot, basis, guarantee + ": " + evidence);
+        return of(
+                snapshot,
+                basis,
+                hasBrokenLog(snapshot) ? DataLoss.UNKNOWN : DataLoss.NONE,
+                guarantee + ": " + evidence);
     }
 
     /** True if the old primary may have acknowledged writes that it never sent to a replica. */
     private static boolean hasBrokenLog(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
         ReceivedReport primary = snapshot.reportOf(group.primary());
-        return (group.phase() instanceof Phase.Sealing sealing && sealing.trigger() == Trigger.PRIMARY_RESET)
-                || (primary != null && !primary.data().isValid());
+        if (group.phase() instanceof Phase.Sealing sealing && sealing.trigger() == Trigger.PRIMARY_RESET) {
+            return true;
+        }
+        // A process that went back in time, as in a reverted virtual machine, reuses positions. A stream is replayed.
+        return primary != null
+                && (!primary.data().isValid()
+                        || (primary.data().lostAppliedTransactions()
+                                && !primary.wasRestarted(group)
+                                && !group.protocol().streamed()));
     }
 
     /** The proof for a candidate that may lack the latest writes. With bounded durability, it must be within the lag limits. */
@@ -81,11 +128,8 @@ final class ProofBuilder {
      * @param lostMillis its agent's upper bound on what the restart has lost; 0 or more
      */
     static Proof restarted(GroupSnapshot snapshot, long lostMillis, String explanation) {
-        return of(
-                snapshot,
-                Basis.LEAST_LOSS,
-                lostMillis == 0 ? DataLoss.NONE : DataLoss.bounded(lostMillis),
-                explanation);
+        DataLoss loss = lostMillis == 0 ? DataLoss.NONE : DataLoss.bounded(lostMillis);
+        return unlessRestored(snapshot, of(snapshot, Basis.LEAST_LOSS, loss, explanation));
     }
 
     /** The proof for the best of members that may all have lost writes. */

@@ -92,7 +92,13 @@ record Selection(GroupSnapshot snapshot, Phase.Sealing sealing, List<ReceivedRep
 
     /** Selects the candidate, without what it cannot apply if an operator has accepted data loss. */
     Fire selectApplicable(ReceivedReport candidate, Proof proof) {
-        return SelectionEntry.select(snapshot, candidate, targetPosition(candidate), sealed, proof);
+        Position target = targetPosition(candidate);
+        return SelectionEntry.select(
+                snapshot,
+                candidate,
+                target,
+                sealed,
+                ProofBuilder.dropping(proof, candidate.received().minus(target)));
     }
 
     /**

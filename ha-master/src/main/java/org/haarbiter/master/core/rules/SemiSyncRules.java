@@ -13,7 +13,6 @@ import org.haarbiter.master.core.rules.Verdict.Skip;
 import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
-import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.PolicyEntries.Degraded;
 import org.haarbiter.master.core.state.PolicyEntries.RequiredAcksChanged;
 
@@ -91,7 +90,7 @@ final class SemiSyncRules {
     static Verdict checkDrift(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
         ReceivedReport primary = snapshot.reportOf(group.primary());
-        return primary != null && group.phase() instanceof Phase.Steady && primary.hasAcksDrift(group)
+        return primary != null && group.phase().isSteady() && primary.hasAcksDrift(group)
                 ? changeAcks(
                         snapshot,
                         primary.report().requiredAcks(),

@@ -88,11 +88,15 @@ public final class ShardRules {
         TreeSet<String> replicas = new TreeSet<>();
         group.replicas().forEach(replica -> replicas.add(replica.name()));
         // In a switchover, Redis Cluster pauses the primary's clients until the candidate has all its writes.
+        // Its own failover may have overtaken the request, though, if the primary was cut off from the other nodes.
+        ReceivedReport oldPrimary = snapshot.runningReport(group.primary());
         boolean switchedOver = group.phase() instanceof Phase.Electing electing
                 && electing.role() == TargetRole.ELECT
                 && electing.candidate().equals(report.member())
-                && snapshot.runningReport(group.primary()) != null
-                && !snapshot.primaryRestarted();
+                && oldPrimary != null
+                && !snapshot.primaryRestarted()
+                && (report.address().equals(oldPrimary.report().source())
+                        || elected.received().covers(oldPrimary.received()));
         DataLoss loss = sameProcess || switchedOver ? DataLoss.NONE : DataLoss.UNKNOWN;
         return new Fire(
                 new SwitchEntries.CandidateSelected(

@@ -44,6 +44,16 @@ class RuleOrderTest {
     }
 
     @Test
+    void outcomeOfElectionIsLoggedBeforeAnotherStarts() {
+        assertBefore(Set.of(Rule.SHARD_ELECTED), Set.of(Rule.SHARD_ELECTION));
+    }
+
+    @Test
+    void switchAndPauseStopRebuild() {
+        assertBefore(Set.of(Rule.REBUILD_STOPPED), Set.of(Rule.COMPLETE, Rule.PAUSED));
+    }
+
+    @Test
     void drainedPrimaryIsCheckedBeforeItsPositionIsUsed() {
         assertBefore(Set.of(Rule.DRAIN_LOST), Set.of(Rule.SELECT_SWITCHOVER_CANDIDATE));
     }
