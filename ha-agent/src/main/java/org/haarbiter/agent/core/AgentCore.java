@@ -177,7 +177,7 @@ public final class AgentCore {
                 observation, before != null && !before.instance().equals(observation.instance()), startNanos);
         if (FencingPolicy.acceptsCommands(observation)) {
             reconciler.onObservation(before, observation, goal, probes.respondedNanos(), effectiveNanos);
-            completeness.onObservation(before, observation, goal);
+            completeness.onObservation(before, observation, goal, heartbeats.isGoalForCurrentProcess());
         }
     }
 

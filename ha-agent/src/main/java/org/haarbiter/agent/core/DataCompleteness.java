@@ -3,6 +3,7 @@ package org.haarbiter.agent.core;
 import org.haarbiter.agent.engine.EngineCapabilities;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.common.model.Goal;
+import org.haarbiter.common.model.RoleGoal;
 import org.haarbiter.common.model.TargetRole;
 import org.jspecify.annotations.Nullable;
 
@@ -148,8 +149,12 @@ final class DataCompleteness {
         lostAtEarlierRestart |= !complete && !capabilities.historySurvivesRestart();
     }
 
-    /** Processes a probe of a responsive server. */
-    void onObservation(@Nullable Observation before, Observation current, @Nullable Goal goal) {
+    /**
+     * Processes a probe of a responsive server.
+     *
+     * @param goalIsCurrent false if the goal was meant for an earlier server process, which may have acknowledged more after it
+     */
+    void onObservation(@Nullable Observation before, Observation current, @Nullable Goal goal, boolean goalIsCurrent) {
         if (awaitingFirstResponse && current.fullResponse()) {
             awaitingFirstResponse = false;
             // A former primary has its writes in its own log, which survives a restart.
@@ -174,12 +179,14 @@ final class DataCompleteness {
                     && !current.eligibility().empty();
         }
         if (goal != null) {
+            String barrier =
+                    goalIsCurrent && goal.target() instanceof RoleGoal.Replica replica ? replica.barrier() : null;
+            boolean atBarrier = barrier != null && current.receiving() && covers(current.received(), barrier);
             confirmStart(current, goal);
+            startConfirmed |= atBarrier;
             updateCaughtUp(current, goal);
             updateRelayLogIntact(current, goal);
-            if (!complete && current.receiving() && current.applying() && goal.primaryPosition() != null) {
-                complete = covers(current.received(), goal.primaryPosition());
-            }
+            complete |= atBarrier && current.applying();
         }
         lostAtEarlierRestart &= !complete;
         missingPosition = complete ? "" : missingPosition;
@@ -198,10 +205,6 @@ final class DataCompleteness {
                     && (!current.dropsUnappliedOnRestart() || current.source() == null);
         }
         goalSeen = true;
-        startConfirmed = startConfirmed
-                || (current.receiving()
-                        && goal.primaryPosition() != null
-                        && covers(current.received(), goal.primaryPosition()));
     }
 
     private void updateCaughtUp(Observation current, Goal goal) {

@@ -38,7 +38,7 @@ final class PeerLeaseGrantor {
         this.startNanos = nowNanos;
         this.persistedEpoch = knownEpoch;
         if (knownEpoch > 0) {
-            // The previous agent's grants are unknown, so assume the longest.
+            // The previous agent's grants are unknown, so assume the longest. Model rule: RESTART_ASSUMES_GRANT.
             grant(maxLeaseMillis, nowNanos);
         }
     }

@@ -88,6 +88,7 @@ final class PeerLeaseRequester {
      * Processes a peer's response. Returns the round's start time if all peers have now granted it, otherwise
      * {@link Long#MIN_VALUE}. Ignores a response that is unsolicited or whose request predates a leader's response;
      * otherwise a peer could fence this primary at will.
+     * Model rule: {@code ALL_PEERS_GRANT}.
      */
     long onResponse(PeerLeaseResponse response, Goal goal) {
         Round round = response.session() == session ? findRound(response.round()) : null;

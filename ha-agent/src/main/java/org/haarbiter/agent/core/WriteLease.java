@@ -38,6 +38,7 @@ final class WriteLease {
     /**
      * Extends the lease. Never shortens it within an epoch, since either the leader or the peers may have granted the
      * later expiry.
+     * Model rule: {@code LEASE_FROM_SEND}.
      */
     void extend(long epoch, long endNanos) {
         Grant current = grant;

@@ -117,7 +117,8 @@ final class AgentWarmup {
             case PRIMARY ->
                 new RoleGoal.Primary(
                         POSITION, LEASE_MILLIS, 1, new PeerList(List.of(new Peer("peer", OLD_PRIMARY)), true));
-            case REPLICA -> new RoleGoal.Replica(Objects.requireNonNull(newSource), true, "", POSITION, PeerList.NONE);
+            case REPLICA ->
+                new RoleGoal.Replica(Objects.requireNonNull(newSource), true, "", POSITION, null, PeerList.NONE);
             case SEALED -> new RoleGoal.Sealed("");
             case FENCED -> RoleGoal.Fenced.UNDECIDED;
             case DRAINED -> new RoleGoal.Drained();

@@ -23,7 +23,7 @@ class PeerLeaseGrantorTest {
             0);
 
     private final Goal replicaGoal =
-            new Goal(1, 4, new RoleGoal.Replica(PRIMARY, true, "", null, PeerList.NONE), "follows a");
+            new Goal(1, 4, new RoleGoal.Replica(PRIMARY, true, "", null, null, PeerList.NONE), "follows a");
 
     private String rejection(long epoch, long leaseMillis, Predicate<String> isAtHost) {
         return grantor.respond(

@@ -121,6 +121,6 @@ class PrimaryProberTest {
 
     private static Goal goal(long epoch, String primary) {
         PeerList peers = new PeerList(List.of(new Peer(primary, new HostPort(primary, 7401))), false);
-        return new Goal(1, epoch, new RoleGoal.Replica(new HostPort(primary, 3306), true, "", null, peers), "");
+        return new Goal(1, epoch, new RoleGoal.Replica(new HostPort(primary, 3306), true, "", null, null, peers), "");
     }
 }

@@ -72,7 +72,7 @@ class StartHookHandlerTest {
         RoleGoal target = switch (role) {
             case PRIMARY -> new RoleGoal.Primary("", 0, acks, PeerList.NONE);
             case FENCED -> new RoleGoal.Fenced(position, false);
-            default -> new RoleGoal.Replica(new HostPort(primary, 3306), true, "", position, PeerList.NONE);
+            default -> new RoleGoal.Replica(new HostPort(primary, 3306), true, "", position, null, PeerList.NONE);
         };
         return new Goal(1, epoch, target, "").withStamp(new EpochStamp(group, epoch, 1, 1, primary));
     }

@@ -307,6 +307,7 @@ final class AgentScenario {
         int requiredAcks = 0;
         boolean sendsAcks = false;
         String position = null;
+        String barrier = null;
         String[] peers = {};
         boolean released = false;
         boolean restart = false;
@@ -325,6 +326,7 @@ final class AgentScenario {
                 case "required-acks" -> requiredAcks = line.number(parts[1], "a count");
                 case "sends-acks" -> sendsAcks = line.yesOrNo(parts[1], parts[0]);
                 case "position" -> position = parts[1].equals("empty") ? "" : parts[1];
+                case "barrier" -> barrier = parts[1];
                 case "peers" -> peers = parts[1].split(",");
                 case "peer-lease" -> peerLease = line.yesOrNo(parts[1], parts[0]);
                 case "mib-per-second" -> mibPerSecond = line.number(parts[1], "a bandwidth");
@@ -336,7 +338,7 @@ final class AgentScenario {
                 default ->
                     throw line.error(
                             "unknown setting '" + parts[0] + "' (known: term, epoch, source, up-to, lease,"
-                                    + " required-acks, sends-acks, position, peers, peer-lease, released, restart, mib-per-second, to, session)");
+                                    + " required-acks, sends-acks, position, barrier, peers, peer-lease, released, restart, mib-per-second, to, session)");
             }
         }
         if (role == TargetRole.REPLICA && source == null) {
@@ -351,6 +353,7 @@ final class AgentScenario {
                         sendsAcks,
                         targetPosition,
                         position,
+                        barrier == null ? position : barrier.equals("none") ? null : barrier,
                         peerList(peers, peerLease));
             case SEALED -> new RoleGoal.Sealed(targetPosition);
             case FENCED -> new RoleGoal.Fenced(position, false);

@@ -105,7 +105,12 @@ public record Goal(
     public Goal withPrimaryPosition(@Nullable String position) {
         return target instanceof RoleGoal.Replica replica
                 ? withTarget(new RoleGoal.Replica(
-                        replica.source(), replica.sendsAcks(), replica.position(), position, replica.peers()))
+                        replica.source(),
+                        replica.sendsAcks(),
+                        replica.position(),
+                        position,
+                        replica.barrier(),
+                        replica.peers()))
                 : this;
     }
 

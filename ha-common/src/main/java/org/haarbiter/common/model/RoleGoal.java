@@ -59,8 +59,9 @@ public sealed interface RoleGoal {
      *
      * @param sendsAcks true if the replica acknowledges what it receives
      * @param position a switch waits for the replica to reach this position; empty if none does
-     * @param primaryPosition the primary's last reported position; null if unknown. A replica that lost acknowledged transactions in a
-     *     restart is complete again once it covers this position
+     * @param primaryPosition the primary's last reported position; null if unknown
+     * @param barrier a position with everything that the member may have acknowledged before it restarted or lost data. It is complete
+     *     again once it has this position. Null if it has reported neither, or the primary has not been probed since
      * @param peers the primary's agent, if its host is to be probed
      */
     record Replica(
@@ -68,7 +69,9 @@ public sealed interface RoleGoal {
             boolean sendsAcks,
             String position,
             @Nullable String primaryPosition,
-            PeerList peers) implements RoleGoal {
+            @Nullable String barrier,
+            PeerList peers)
+            implements RoleGoal {
         @Override
         public TargetRole role() {
             return TargetRole.REPLICA;
@@ -76,7 +79,7 @@ public sealed interface RoleGoal {
 
         /** A copy with this awaited position. */
         public Replica withPosition(String awaited) {
-            return new Replica(source, sendsAcks, awaited, primaryPosition, peers);
+            return new Replica(source, sendsAcks, awaited, primaryPosition, barrier, peers);
         }
     }
 

@@ -580,6 +580,7 @@ public final class MessageDecoder {
                 message.hasPrimaryPosition()
                         ? goalPosition("replica.primary_position", message.getPrimaryPosition())
                         : null,
+                message.hasBarrier() ? goalPosition("replica.barrier", message.getBarrier()) : null,
                 peers(message.getPeers()));
     }
 

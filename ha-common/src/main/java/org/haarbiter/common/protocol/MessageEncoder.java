@@ -459,6 +459,10 @@ public final class MessageEncoder {
                 .setSendsAcks(replica.sendsAcks())
                 .setPosition(replica.position())
                 .setPeers(encode(replica.peers()));
+        String barrier = replica.barrier();
+        if (barrier != null) {
+            message.setBarrier(barrier);
+        }
         return replica.primaryPosition() == null ? message : message.setPrimaryPosition(replica.primaryPosition());
     }
 

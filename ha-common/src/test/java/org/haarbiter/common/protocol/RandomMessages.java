@@ -179,7 +179,13 @@ public final class RandomMessages {
             case OBSERVE -> new RoleGoal.Observe(random.nextBoolean());
             case PRIMARY -> new RoleGoal.Primary(position(kind), count(), random.nextInt(65), peers);
             case REPLICA ->
-                new RoleGoal.Replica(hostPort(), random.nextBoolean(), position(kind), orNull(position(kind)), peers);
+                new RoleGoal.Replica(
+                        hostPort(),
+                        random.nextBoolean(),
+                        position(kind),
+                        orNull(position(kind)),
+                        orNull(position(kind)),
+                        peers);
             case SEALED -> new RoleGoal.Sealed(position(kind));
             case FENCED -> new RoleGoal.Fenced(orNull(position(kind)), random.nextBoolean());
             case DRAINED -> new RoleGoal.Drained();

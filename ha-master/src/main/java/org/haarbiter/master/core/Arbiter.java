@@ -581,7 +581,7 @@ public final class Arbiter {
     /** As {@link #goal}, for a member whose group has been quiet since the member got its last goal. */
     @Nullable
     Goal refreshGoal(String group, String member, Goal lastGoal) {
-        Goal refreshed = trackers.getOrCreate(group).refreshGoal(lastGoal);
+        Goal refreshed = trackers.getOrCreate(group).refreshGoal(member, lastGoal);
         return refreshed == null ? goal(group, member) : refreshed;
     }
 

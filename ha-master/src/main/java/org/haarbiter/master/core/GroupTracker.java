@@ -10,6 +10,7 @@ import java.util.TreeSet;
 import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.Peer;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerChange.Purpose;
@@ -103,6 +104,11 @@ final class GroupTracker {
      * at which the log lowered the required acks, whichever is later.
      */
     private long acksLoweredNanos = Long.MIN_VALUE;
+
+    private long peerDroppedNanos = Long.MIN_VALUE;
+
+    /** The lease peers in the latest goal of a primary. */
+    private List<Peer> sentPeers = List.of();
 
     /** The latest time at which the log may have required acks for commits. */
     private long semiSyncUntilNanos = Long.MIN_VALUE;
@@ -503,6 +509,10 @@ final class GroupTracker {
             return;
         }
         writeAvailability.onLeaseGranted(arrivedNanos);
+        if (!goal.peers().peers().containsAll(sentPeers)) {
+            peerDroppedNanos = Math.max(peerDroppedNanos, arrivedNanos);
+        }
+        sentPeers = goal.peers().peers();
         if (group != null && goal.requiredAcks() < group.desiredAcks()) {
             acksLoweredNanos = Math.max(acksLoweredNanos, arrivedNanos);
         }
@@ -604,6 +614,7 @@ final class GroupTracker {
         return new LeaderObservations(
                 Collections.unmodifiableSortedMap(leaseGrantedNanos),
                 acksLoweredNanos,
+                peerDroppedNanos,
                 group != null && group.commitsWait() ? nowNanos : semiSyncUntilNanos,
                 overridesSinceNanos,
                 phaseSinceNanos,
@@ -645,10 +656,13 @@ final class GroupTracker {
 
     /** See {@link GoalPlanner#refresh}. */
     @Nullable
-    Goal refreshGoal(Goal lastGoal) {
+    Goal refreshGoal(String member, Goal lastGoal) {
         Group adopted = group();
         ReceivedReport primary = adopted == null ? null : reportOf(adopted.primary());
-        return adopted == null || primary == null ? null : GoalPlanner.refresh(lastGoal, adopted, primary);
+        ReceivedReport lastReport = reportOf(member);
+        return adopted == null || primary == null || lastReport == null
+                ? null
+                : GoalPlanner.refresh(lastGoal, adopted, lastReport, primary);
     }
 
     /**

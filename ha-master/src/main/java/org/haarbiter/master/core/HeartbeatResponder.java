@@ -31,6 +31,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The master's loop and the simulator drive this class, each with its own queue, clock and log. After each event
  * they send {@link #takeResponses} and call {@link #maybeStartRound}. Confined to the arbiter's thread.
+ * Model rule: {@code CONFIRM_LEADERSHIP}.
  *
  * @param <P> the return path to an agent
  */

@@ -89,7 +89,7 @@ final class MasterScenario {
             "config, leader, step-down, partition, peer-report, steady, heartbeat, send, deliver, converge, wait, stall,"
                     + " commit, fail, replay, dns-verified, sources, promote, switchover, failover, rebuild, remove, demote, pause,"
                     + " resume, policy, ack, adopt, release, hand-over, take-over, delete, register, schedule, confirm, unschedule, fence,"
-                    + " unfence, rebuilds, drills, drill, traffic-class, hook, site, downtime, why, show, outage, restart,"
+                    + " unfence, rebuilds, drills, drill, traffic-class, hook, site, downtime, downtime-end, why, show, outage, restart,"
                     + " restart-without-log, apply, backup, restore, dns-repair, truncation, problems, dns, resolved";
 
     private static final MasterInfo MASTER_INFO = masterInfo(List.of());
@@ -298,6 +298,10 @@ final class MasterScenario {
                         new AdminCommand.StartDowntime(
                                 GROUP, line.argument(0, "member"), 60_000, "ann", "another disk"));
             }
+            case "downtime-end" ->
+                submit(
+                        requireLeader(line),
+                        new AdminCommand.EndDowntime(GROUP, line.argument(0, "member"), "ann", "done"));
             case "why" -> printExplanation(line);
             case "show" -> printGroup(line);
             case "outage" -> printOutages(line);
@@ -1119,6 +1123,9 @@ final class MasterScenario {
                 + (goal.target() instanceof RoleGoal.Replica replica && replica.sendsAcks() ? ", sends acks" : "")
                 + (goal.target() instanceof RoleGoal.Rebuild rebuild && rebuild.automatic()
                         ? ", " + rebuild.maxMibPerSecond() + " MiB/s"
+                        : "")
+                + (goal.target() instanceof RoleGoal.Replica behind && behind.barrier() != null
+                        ? ", complete at " + behind.barrier()
                         : "")
                 + (goal.target().position().isEmpty()
                         ? ""

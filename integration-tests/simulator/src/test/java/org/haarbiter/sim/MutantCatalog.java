@@ -584,7 +584,7 @@ final class MutantCatalog {
             mutant(
                     "a lease peer is logged before the primary's agent knows it",
                     master("rules/PeerLeaseRule"),
-                    "&& !primary.report().peerLeaseStatus().peerNames().contains(peer));",
+                    "&& !confirmed.contains(peer));",
                     "&& desiredPeers.isEmpty());",
                     12_000),
             new Mutant(

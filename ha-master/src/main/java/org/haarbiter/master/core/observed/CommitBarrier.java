@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
  * guarantee waits for one: a replica stops counting, the required acks rise, or unmanaged acks end.
  *
  * <p>It is what the primary had {@linkplain ReceivedReport#logged logged} at a probe that started after that time, including the commits
- * that were still waiting. Model rules: {@code EXIT_AFTER_PROBE}, {@code EXIT_SEES_WAITING} and {@code RAISE_SEES_WAITING}.
+ * that were still waiting. Model rules: {@code BARRIER_AFTER_PROBE} and {@code BARRIER_SEES_WAITING}.
  */
 public final class CommitBarrier {
     /** The primary has not been probed since, so no member reaches it. */
@@ -24,8 +24,8 @@ public final class CommitBarrier {
         this.historySinceNanos = historySinceNanos;
     }
 
-    /** The barrier by the primary's latest probe. */
-    static CommitBarrier since(long nanos, ReceivedReport primary) {
+    /** The barrier by the primary's latest probe, which must have been reported in this leader's term. */
+    public static CommitBarrier since(long nanos, ReceivedReport primary) {
         return primary.probedNanos() >= nanos ? new CommitBarrier(primary.logged(), null, 0) : UNKNOWN;
     }
 

@@ -313,7 +313,10 @@ public record GroupSnapshot(
         return lastReport != null && isFresh(member) && lastReport.report().state() == expected;
     }
 
-    /** The time by which the latest lease that the member can hold has certainly expired, on this master's clock. */
+    /**
+     * The time by which the latest lease that the member can hold has certainly expired, on this master's clock.
+     * Model rule: {@code NEW_LEADER_WAITS}.
+     */
     public long leaseEndNanos(String member) {
         Long grantedNanos = observations.leaseGrantedNanos().get(member);
         long lastGrantNanos = grantedNanos == null
@@ -358,6 +361,7 @@ public record GroupSnapshot(
     /**
      * True if the previous epoch's primary has no peer lease and cannot get one. It needs a grant from all its peers,
      * and one of them has persisted the current epoch and has no unexpired grant.
+     * Model rules: {@code WAIT_FOR_PEERS}, {@code WAIT_FOR_GRANT}, {@code EPOCH_ON_DISK}.
      */
     boolean peerLeaseExpired() {
         Group current = adopted();

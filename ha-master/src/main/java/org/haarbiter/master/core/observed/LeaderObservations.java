@@ -12,6 +12,8 @@ import org.jspecify.annotations.Nullable;
  *     one; earlier by as much as that lease was shorter than the full lease
  * @param acksLoweredNanos the arrival time of the primary's latest heartbeat whose response required fewer acks than
  *     desired, or the time at which the log lowered the required acks; {@link Long#MIN_VALUE} for never
+ * @param peerDroppedNanos the arrival time of the primary's latest heartbeat whose response omitted a lease peer of the response before;
+ *     {@link Long#MIN_VALUE} for never
  * @param semiSyncUntilNanos the latest time at which the log may have required acks for commits; now if it still does,
  *     {@link Long#MIN_VALUE} for never
  * @param overridesSinceNanos when this master first saw the group's current operator overrides and requested rebuilds
@@ -29,6 +31,7 @@ import org.jspecify.annotations.Nullable;
 public record LeaderObservations(
         SortedMap<String, Long> leaseGrantedNanos,
         long acksLoweredNanos,
+        long peerDroppedNanos,
         long semiSyncUntilNanos,
         long overridesSinceNanos,
         long phaseSinceNanos,

@@ -56,6 +56,7 @@ public record ReceivedReport(
      *     it is not
      * @param primaryUnreachableNanos when the current result of the probes of the primary's host was first reported
      * @param transferNanos when a rebuild was last reported as running, or as just ended; {@code firstSeenNanos} if never
+     * @param dataNanos when the current state, instance and completeness were first reported
      * @param termNanos when the current accepted term was first reported
      */
     public record Since(
@@ -72,6 +73,7 @@ public record ReceivedReport(
             long writableNanos,
             long primaryUnreachableNanos,
             long transferNanos,
+            long dataNanos,
             long termNanos) {}
 
     /**
@@ -133,6 +135,7 @@ public record ReceivedReport(
                             report.receiving() ? arrivedNanos : Long.MAX_VALUE,
                             report.writable() ? Long.MAX_VALUE : arrivedNanos,
                             report.writableEpoch() > 0 ? arrivedNanos : Long.MAX_VALUE,
+                            arrivedNanos,
                             arrivedNanos,
                             arrivedNanos,
                             arrivedNanos),
@@ -203,6 +206,11 @@ public record ReceivedReport(
                         previous.data().isTransferring() || data.isTransferring()
                                 ? arrivedNanos
                                 : previous.since().transferNanos(),
+                        sameState
+                                        && previousReport.data().historyComplete()
+                                                == report.data().historyComplete()
+                                ? previous.since().dataNanos()
+                                : arrivedNanos,
                         report.acceptedTerm() == previousReport.acceptedTerm()
                                 ? previous.since().termNanos()
                                 : arrivedNanos),
@@ -337,6 +345,11 @@ public record ReceivedReport(
                 && report.writable()
                 && data.isValid()
                 && report.requiredAcks() < group.requiredAcks();
+    }
+
+    /** True if the member's agent cannot tell without a {@link CommitBarrier} that its server has everything that it acknowledged. */
+    public boolean needsBarrier() {
+        return !report.data().historyComplete() || report.data().unconfirmedStart();
     }
 
     /** True if the member's receiver and applier are both running. */

@@ -20,7 +20,10 @@ import org.haarbiter.master.core.state.Trigger;
 final class DrainRules {
     private DrainRules() {}
 
-    /** {@link Rule#DRAIN_LOST}. */
+    /**
+     * {@link Rule#DRAIN_LOST}.
+     * Model rule: {@code DRAIN_SAME_PROCESS}.
+     */
     static Verdict checkPrimaryLost(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
         if (!(group.phase() instanceof Phase.Draining)) {
@@ -37,7 +40,10 @@ final class DrainRules {
                         null);
     }
 
-    /** {@link Rule#SELECT_SWITCHOVER_CANDIDATE}. */
+    /**
+     * {@link Rule#SELECT_SWITCHOVER_CANDIDATE}.
+     * Model rule: {@code DRAIN_FIRST}.
+     */
     static Verdict selectCandidate(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
         if (!(group.phase() instanceof Phase.Draining draining)) {

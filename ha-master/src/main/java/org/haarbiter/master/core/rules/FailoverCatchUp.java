@@ -149,6 +149,7 @@ final class FailoverCatchUp {
         return donorAvailable && !tooEarly ? group.members().get(catchUp.donor()) : null;
     }
 
+    /** Model rule: {@code CATCH_UP_KEEPS_POSITION}. */
     private static boolean hasPosition(GroupSnapshot snapshot, ReceivedReport member, Phase.CatchUp catchUp) {
         return member.received().covers(snapshot.adopted().protocol().parse(catchUp.position()))
                 && !member.mayBeClone(snapshot.adopted());

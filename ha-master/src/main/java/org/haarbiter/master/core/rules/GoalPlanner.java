@@ -18,6 +18,7 @@ import org.haarbiter.common.model.ServerVersion;
 import org.haarbiter.common.model.TargetRole;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.common.model.position.ReplicationProtocol;
+import org.haarbiter.master.core.observed.CommitBarrier;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.PositionHistory;
@@ -82,9 +83,11 @@ public final class GoalPlanner {
      * @param primary the latest report of the group's writable primary
      * @return null if the goal depends on progress values and must be recomputed
      */
-    public static @Nullable Goal refresh(Goal lastGoal, Group group, ReceivedReport primary) {
-        if (lastGoal.role() == TargetRole.REPLICA) {
-            return lastGoal.withPrimaryPosition(knownPosition(group, primary));
+    public static @Nullable Goal refresh(Goal lastGoal, Group group, ReceivedReport member, ReceivedReport primary) {
+        if (lastGoal.target() instanceof RoleGoal.Replica replica) {
+            return member.needsBarrier() || replica.barrier() != null
+                    ? null
+                    : lastGoal.withPrimaryPosition(knownPosition(group, primary));
         }
         // Whether the required acks can be raised depends on the replicas' lag.
         boolean settled =
@@ -205,6 +208,7 @@ public final class GoalPlanner {
                     mayRefetchOwnWrites(group, lastReport),
                     catchUp.position(),
                     null,
+                    null,
                     PeerList.NONE);
             return new Goal(term, group.epoch(), replica, "it is catching up from " + catchUp.donor());
         }
@@ -218,12 +222,12 @@ public final class GoalPlanner {
         return new Goal(
                 term,
                 group.epoch(),
-                replica(group, member, lastReport, primary),
+                replica(group, member, lastReport, primary, term),
                 "replica of " + source(group, member).name());
     }
 
     private static RoleGoal replica(
-            Group group, Member member, ReceivedReport lastReport, @Nullable ReceivedReport primary) {
+            Group group, Member member, ReceivedReport lastReport, @Nullable ReceivedReport primary, long term) {
         // Send acks as long as the log requires them.
         boolean sendsAcks = group.durability() == Durability.LOSSLESS
                 || group.requiredAcks() > 0
@@ -238,7 +242,25 @@ public final class GoalPlanner {
                 ? knownPosition(group, primary)
                 : null;
         return new RoleGoal.Replica(
-                source(group, member).address(), sendsAcks, awaited, primaryPosition, primaryToProbe(group, primary));
+                source(group, member).address(),
+                sendsAcks,
+                awaited,
+                primaryPosition,
+                primary == null || primaryPosition == null ? null : barrier(lastReport, primary, term),
+                primaryToProbe(group, primary));
+    }
+
+    /**
+     * See {@link RoleGoal.Replica#barrier}. The primary's last position is not enough: it may be older than the member's last ack, or
+     * omit a commit that is still waiting. Model rule: {@code COMPLETE_AT_BARRIER}.
+     */
+    private static @Nullable String barrier(ReceivedReport member, ReceivedReport primary, long term) {
+        if (!member.needsBarrier() || primary.report().acceptedTerm() != term) {
+            return null;
+        }
+        Position barrier =
+                CommitBarrier.since(member.since().dataNanos(), primary).position();
+        return barrier == null ? null : barrier.toString();
     }
 
     /** True if the member must send acks in any group, because a restart may have lost writes that it could not fetch otherwise. */
@@ -350,7 +372,10 @@ public final class GoalPlanner {
                 : PeerList.NONE;
     }
 
-    /** The number of acks that the primary's commits must wait for. */
+    /**
+     * The number of acks that the primary's commits must wait for.
+     * Model rule: {@code LOWER_IN_LOG_FIRST}.
+     */
     private static int requiredAcks(
             Group group,
             ReceivedReport primary,
@@ -482,7 +507,10 @@ public final class GoalPlanner {
         return donors;
     }
 
-    /** The current lease peers, and those that become peers once the primary's agent has confirmed this list. */
+    /**
+     * The current lease peers, and those that become peers once the primary's agent has confirmed this list.
+     * Model rule: {@code LIST_LOGGED_FIRST}.
+     */
     private static PeerList peers(Group group, Map<String, ReceivedReport> reports, RuleSettings settings) {
         if (settings.onQuorumLoss() == QuorumLossPolicy.FENCE) {
             return PeerList.NONE;

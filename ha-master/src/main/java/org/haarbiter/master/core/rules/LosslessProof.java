@@ -19,12 +19,15 @@ import org.jspecify.annotations.Nullable;
  * <p><b>The invariant:</b> every acknowledged write is on W of the R in-sync replicas, or within the logged minimum position, where W is
  * the logged number of required acks. So among any R - W + 1 sealed replicas, the most advanced one has every acknowledged write if it has
  * the minimum position, and the old primary can no longer collect its acks. Every entry that changes R, W or the primary must keep it.
- * {@code integration-tests/models/lossless.m} checks that exhaustively; the proof is its rule {@code SEAL_QUORUM}.
+ * {@code integration-tests/models/lossless.m} checks that exhaustively.
  */
 final class LosslessProof {
     private LosslessProof() {}
 
-    /** The reason why it cannot be proved that every acknowledged write is accounted for; null if it is proved. */
+    /**
+     * The reason why it cannot be proved that every acknowledged write is accounted for; null if it is proved.
+     * Model rules: {@code SEAL_QUORUM}, {@code PROOF_NEEDS_ACKS}.
+     */
     static @Nullable String proofGap(GroupSnapshot snapshot, List<ReceivedReport> sealed) {
         Group group = snapshot.adopted();
         if (group.requiredAcks() < 1) {
@@ -64,6 +67,7 @@ final class LosslessProof {
         return null;
     }
 
+    /** Model rule: {@code COUNT_ONLY_COMPLETE}. */
     static long countComplete(GroupSnapshot snapshot, List<ReceivedReport> sealed) {
         return sealed.stream()
                 .filter(r -> r.data().isComplete()
@@ -75,6 +79,7 @@ final class LosslessProof {
     /**
      * True if the primary's own report proves that it has every write that it acknowledged. A restarted server may have been restored from
      * a snapshot, which neither its agent nor a restarted master can detect. So if commits waited for replicas, these must prove it.
+     * Model rule: {@code RESTARTED_NEEDS_PROOF}.
      */
     private static boolean trustsOwnHistory(GroupSnapshot snapshot, ReceivedReport primary) {
         boolean needsOthers =

@@ -124,6 +124,7 @@ final class MembershipRules {
      * acknowledged write on W of the replicas that count, so W others must have what this one may have acknowledged.
      * Those that have exited count too: after a restart they would be sealed with what they have. All live ones must
      * have it, so that each of them can be promoted.
+     * Model rule: {@code EXIT_KEEPS_HOLDERS}.
      *
      * @param hasItsWrites tests whether another replica has everything that this one may have acknowledged
      * @param isCurrent a further condition on the report of each live replica

@@ -1,5 +1,6 @@
 package org.haarbiter.master.core.rules;
 
+import java.util.List;
 import java.util.TreeSet;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.QuorumLossPolicy;
@@ -30,9 +31,15 @@ final class PeerLeaseRule {
             return new Skip("waiting for replicas to attach to " + group.primary());
         }
         // After that, a peer that is not yet in the list of the primary's agent could neither grant nor deny a lease.
-        desiredPeers.removeIf(peer -> !firstList
-                && !group.peers().contains(peer)
-                && !primary.report().peerLeaseStatus().peerNames().contains(peer));
+        // The reported list is outdated if a goal without the peer may have followed it. Model rules: PEER_KNOWN_FIRST
+        // and LIST_AFTER_PROBE.
+        long goalSentNanos = Math.max(
+                snapshot.observations().peerDroppedNanos() + 1,
+                snapshot.leadership().leaderSinceNanos());
+        List<String> confirmed = snapshot.probedAfter(goalSentNanos, primary)
+                ? primary.report().peerLeaseStatus().peerNames()
+                : List.of();
+        desiredPeers.removeIf(peer -> !firstList && !group.peers().contains(peer) && !confirmed.contains(peer));
         if (desiredPeers.isEmpty() || desiredPeers.equals(group.peers())) {
             return new Skip(
                     group.peers().isEmpty()

@@ -38,7 +38,7 @@ final class SelectionByPosition {
 
     private SelectionByPosition() {}
 
-    /** Every later step relies on this one. Lease model: {@code WAIT_FOR_LEASE}. */
+    /** Every later step relies on this one. Model rule: {@code WAIT_FOR_LEASE}. */
     static @Nullable Verdict awaitFence(Selection selection) {
         return selection.fenceProof() != null
                 ? null

@@ -115,7 +115,10 @@ final class SemiSyncRules {
                 : new Skip("the required acks do not exceed the desired acks");
     }
 
-    /** {@link Rule#INCREASE_ACKS}. */
+    /**
+     * {@link Rule#INCREASE_ACKS}.
+     * Model rules: {@code RAISE_AFTER_PROBE}, {@code RAISE_AFTER_CATCH_UP}.
+     */
     static Verdict checkIncrease(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
         ReceivedReport primary = snapshot.reportOf(group.primary());

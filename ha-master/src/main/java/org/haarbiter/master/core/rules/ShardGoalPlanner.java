@@ -61,7 +61,7 @@ final class ShardGoalPlanner {
                 : goal(
                         group,
                         term,
-                        new RoleGoal.Replica(source, false, "", null, PeerList.NONE),
+                        new RoleGoal.Replica(source, false, "", null, null, PeerList.NONE),
                         "replica of " + group.primary());
     }
 

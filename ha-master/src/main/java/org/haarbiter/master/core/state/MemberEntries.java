@@ -325,6 +325,7 @@ public final class MemberEntries {
 
     /**
      * An operator has permanently removed a member.
+     * Model rule: {@code REMOVAL_LOGS_POSITION}.
      *
      * @param minPosition the position that every later candidate must have; it contains everything that the member may have
      *     acknowledged

@@ -19,6 +19,7 @@ import org.slf4j.LoggerFactory;
  * stay connected: each would reconnect and leave another session behind, until no replica could connect.
  *
  * <p>{@link CancelledCommitTracker} detects the commits that get past this. Confined to the probe thread.
+ * Model rule: {@code CANCEL_RESETS_CLIENT}.
  */
 final class StalledCommitGuard {
     private static final Logger LOG = LoggerFactory.getLogger(StalledCommitGuard.class);
