@@ -71,7 +71,7 @@ timing:
   profile: normal                   # fast (one LAN, spare CPU) | normal | wan (between regions); the same on agents and masters
 
 dns:                                # omit this section if the arbiter manages no DNS records; docs/how-to/dns.md
-  # provider: rfc2136               # rfc2136 (BIND, Knot, PowerDNS) | powerdns-api | zone-file | embedded
+  # provider: rfc2136               # rfc2136 (BIND, Knot, PowerDNS) | zone-file | embedded
   zone: db.example
   update-server: "10.0.9.53:53"     # the single server that receives updates; addresses only, no host names
   authoritative-servers: ["10.0.9.53:53", "10.0.9.54:53"]   # a switch is complete when all return the new records
@@ -83,15 +83,6 @@ dns:                                # omit this section if the arbiter manages n
   # read-max-lag-millis: 10000
   # timeout-millis: 1000            # timeout of an update or a verification
   # verify-interval-millis: 30000   # how often published records are verified
-
-# dns:                              # for provider powerdns-api, these replace update-server, key-file and algorithm
-#   provider: powerdns-api          # the PowerDNS HTTP API, which cannot reject a concurrent update from an older epoch
-#   zone: db.example
-#   api-server: "10.0.9.53:8081"
-#   api-key-file: /etc/ha-arbiter/powerdns-key    # contains only the PowerDNS api-key; readable by its owner only
-#   authoritative-servers: ["10.0.9.53:53", "10.0.9.54:53"]
-#   api-server-id: localhost
-#   ca-file: /etc/ha-arbiter/dns-ca.crt           # the CA of an HTTPS proxy whose certificate includes the address; otherwise HTTP
 
 # dns:                              # for provider zone-file
 #   provider: zone-file             # a file on this host: for dnsmasq, CoreDNS, or a zone file that includes it

@@ -47,11 +47,6 @@ public abstract class DnsProviderContract {
         return true;
     }
 
-    /** Whether the provider rejects the older epoch when two masters write concurrently. */
-    protected boolean supportsCompareAndSet() {
-        return true;
-    }
-
     /** A group name that no other test uses. */
     protected String group() {
         return group;
@@ -330,10 +325,7 @@ public abstract class DnsProviderContract {
                         PublishOutcome outcome = provider.publish(recordsForEpoch(epoch), TIMEOUT);
                         assertThat(outcome.result())
                                 .as("epoch %d, seed %d: %s", epoch, seed, outcome.detail())
-                                .isIn(
-                                        Result.PUBLISHED,
-                                        Result.NEWER_EPOCH,
-                                        supportsCompareAndSet() ? Result.PUBLISHED : Result.UNKNOWN);
+                                .isIn(Result.PUBLISHED, Result.NEWER_EPOCH);
                     }
                 }));
             }
@@ -349,11 +341,7 @@ public abstract class DnsProviderContract {
 
         assertThat(tornReads).as("seed %d", seed).isEmpty();
         assertThat(seenEpochs).as("seed %d", seed).isNotEmpty();
-        if (supportsCompareAndSet()) {
-            assertThat(seenEpochs).as("seed %d", seed).isSorted();
-        } else {
-            assertPublishes(provider(), recordsForEpoch(epochs)); // as after the leader's next periodic verification
-        }
+        assertThat(seenEpochs).as("seed %d", seed).isSorted();
         assertThat(epochTexts(epochName())).containsExactly(Integer.toString(epochs));
         assertThat(provider().readBack(recordsForEpoch(epochs), TIMEOUT))
                 .anySatisfy(result -> assertThat(result.state()).isEqualTo(State.MATCHES));

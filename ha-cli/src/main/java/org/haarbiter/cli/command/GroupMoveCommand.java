@@ -218,7 +218,7 @@ final class GroupMoveCommand extends MutatingCommand {
                     ExitCode.REJECTED,
                     "rejected: clients would lose the group's DNS names: " + describeDns(from, sourceDns) + ", and "
                             + describeDns(to, targetDns)
-                            + " (both clusters must use the same zone and names with the provider rfc2136 or powerdns-api, or no zone)");
+                            + " (both clusters must use the same zone and names with the provider rfc2136, or no zone)");
         }
     }
 

@@ -41,7 +41,6 @@ public record DnsView(
         public enum Kind {
             NONE,
             RFC2136,
-            POWERDNS_API,
             ZONE_FILE,
             EMBEDDED
         }

@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  * Collects a response body up to a size limit. A larger response fails, and its connection is closed without reading
  * the rest.
  */
-public final class BoundedBody implements HttpResponse.BodySubscriber<byte[]> {
+final class BoundedBody implements HttpResponse.BodySubscriber<byte[]> {
 
     private final int maxBytes;
     private final ByteArrayOutputStream bytes = new ByteArrayOutputStream();
@@ -24,7 +24,7 @@ public final class BoundedBody implements HttpResponse.BodySubscriber<byte[]> {
     private volatile Flow.@Nullable Subscription subscription;
 
     /** Creates a subscriber for one response. */
-    public BoundedBody(int maxBytes) {
+    BoundedBody(int maxBytes) {
         this.maxBytes = maxBytes;
     }
 

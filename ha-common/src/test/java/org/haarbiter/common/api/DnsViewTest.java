@@ -20,7 +20,6 @@ class DnsViewTest {
         assertThat(List.of(
                         view("other.test.", DnsView.Provider.Kind.RFC2136, "ns1:53", "one text"),
                         view("db.test.", DnsView.Provider.Kind.RFC2136, "ns2:53", "one text"),
-                        view("db.test.", DnsView.Provider.Kind.POWERDNS_API, "ns1:53", "one text"),
                         view("", DnsView.Provider.Kind.NONE, "", "")))
                 .noneMatch(view::sharesZoneWith);
     }

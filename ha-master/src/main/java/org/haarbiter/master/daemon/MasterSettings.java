@@ -18,18 +18,15 @@ import org.haarbiter.common.model.MasterAddresses;
 import org.haarbiter.common.model.Roster;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.settings.Credentials;
-import org.haarbiter.common.settings.OwnerOnlyFile;
 import org.haarbiter.common.settings.SettingsException;
 import org.haarbiter.common.settings.SettingsReader;
 import org.haarbiter.common.settings.SettingsSection;
 import org.haarbiter.common.settings.Timing;
 import org.haarbiter.common.time.Ticker;
-import org.haarbiter.common.tls.TlsContext;
 import org.haarbiter.common.tls.TlsDirectory;
 import org.haarbiter.common.tls.TlsSettings;
 import org.haarbiter.dns.DnsProvider;
 import org.haarbiter.dns.DnsSettings;
-import org.haarbiter.dns.powerdns.PowerDnsApiSettings;
 import org.haarbiter.dns.rfc2136.Rfc2136Settings;
 import org.haarbiter.dns.zonefile.ZoneFileSettings;
 import org.haarbiter.master.admin.AccessRole;
@@ -201,10 +198,6 @@ public record MasterSettings(
             if (provider instanceof Rfc2136Settings rfc2136) {
                 return new DnsView.Provider(
                         DnsView.Provider.Kind.RFC2136, rfc2136.updateServer().toString());
-            }
-            if (provider instanceof PowerDnsApiSettings api) {
-                return new DnsView.Provider(
-                        DnsView.Provider.Kind.POWERDNS_API, api.server().toString());
             }
             return new DnsView.Provider(
                     embedded() == null ? DnsView.Provider.Kind.ZONE_FILE : DnsView.Provider.Kind.EMBEDDED, "");
@@ -593,7 +586,6 @@ public record MasterSettings(
     /** How the zone is written. */
     private enum Provider {
         RFC2136,
-        POWERDNS_API,
         ZONE_FILE,
         EMBEDDED
     }
@@ -602,7 +594,6 @@ public record MasterSettings(
         String zone = section.string("zone");
         return switch (section.oneOf("provider", Provider.RFC2136)) {
             case RFC2136 -> rfc2136(section, zone);
-            case POWERDNS_API -> powerDnsApi(section, zone);
             case ZONE_FILE -> zoneFile(section, zone);
             case EMBEDDED -> EmbeddedDnsSettings.read(section, zone);
         };
@@ -635,34 +626,6 @@ public record MasterSettings(
                     algorithm,
                     secret,
                     1);
-        } catch (IllegalArgumentException e) {
-            section.check(false, "zone", zone, String.valueOf(e.getMessage()));
-            return invalidProvider();
-        }
-    }
-
-    private static DnsSettings powerDnsApi(SettingsSection section, String zone) {
-        HostPort server = requireIpAddress(section, "api-server", section.hostPort("api-server"));
-        List<HostPort> authoritative = section.hostPorts("authoritative-servers", 1, 32);
-        String serverId = section.string("api-server-id", PowerDnsApiSettings.DEFAULT_SERVER_ID);
-        Path keyFile = section.path("api-key-file");
-        Path ca = section.has("ca-file") ? section.path("ca-file") : null;
-        String key = "placeholder";
-        try {
-            key = OwnerOnlyFile.read(keyFile).strip();
-        } catch (SettingsException e) {
-            section.check(false, "api-key-file", keyFile, "must contain the PowerDNS api-key: " + e.getMessage());
-        }
-        try {
-            if (ca != null) {
-                TlsContext.trustingContext(ca);
-            }
-        } catch (SettingsException e) {
-            section.check(false, "ca-file", String.valueOf(ca), "must contain certificates: " + e.getMessage());
-        }
-        try {
-            return new PowerDnsApiSettings(
-                    zone, server, serverId, ca, key, authoritative.isEmpty() ? List.of(server) : authoritative);
         } catch (IllegalArgumentException e) {
             section.check(false, "zone", zone, String.valueOf(e.getMessage()));
             return invalidProvider();

@@ -18,7 +18,6 @@ import org.haarbiter.common.settings.SettingsException;
 import org.haarbiter.common.tls.CertificateNames;
 import org.haarbiter.common.tls.IdentityRules;
 import org.haarbiter.dns.DnsSettings;
-import org.haarbiter.dns.powerdns.PowerDnsApiSettings;
 import org.haarbiter.dns.zonefile.ZoneFileSettings;
 import org.haarbiter.master.admin.AccessRole;
 import org.haarbiter.master.core.observed.DefaultPolicies;
@@ -102,15 +101,6 @@ class MasterSettingsTest {
     /** Uncomments each provider's section of the sample. */
     @Test
     void dnsProviderSamplesAreValid() throws IOException {
-        writeSecret(directory.resolve("powerdns-key"), "geheim\n");
-        assertThat(dns(sample("powerdns-api").replaceAll("\n *ca-file.*", "")))
-                .isEqualTo(new PowerDnsApiSettings(
-                        "db.example.",
-                        new HostPort("10.0.9.53", 8_081),
-                        "localhost",
-                        null,
-                        "geheim",
-                        List.of(new HostPort("10.0.9.53", 53), new HostPort("10.0.9.54", 53))));
         assertThat(dns(sample("zone-file")))
                 .isEqualTo(new ZoneFileSettings(
                         "db.example.",
@@ -243,27 +233,25 @@ class MasterSettingsTest {
     void reportsAllProviderErrorsAndRejectsOtherProvidersKeys() {
         assertThatThrownBy(() -> dns("""
                         dns:
-                          provider: powerdns-api
+                          provider: rfc2136
                           zone: db.example
-                          api-server: "ns1.example:8081"
-                          api-key-file: no-such-file
-                          ca-file: no-such-ca
-                          update-server: "10.0.9.53:53"
+                          update-server: "ns1.example:53"
+                          key-file: no-such-file
+                          reload-command: rndc reload
                         """))
                 .isInstanceOf(SettingsException.class)
-                .hasMessageContaining("dns.api-server")
+                .hasMessageContaining("dns.update-server")
                 .hasMessageContaining("must be an address, not a host name")
-                .hasMessageContaining("dns.api-key-file")
-                .hasMessageContaining("dns.ca-file")
+                .hasMessageContaining("dns.key-file")
                 .hasMessageContaining("dns.authoritative-servers")
-                .hasMessageContaining("dns.update-server");
+                .hasMessageContaining("dns.reload-command");
         assertThatThrownBy(() -> dns("dns: {provider: zone-file, zone: a..b, soa: ns1, format: hosts}\n"))
                 .isInstanceOf(SettingsException.class)
                 .hasMessageContaining("dns.file")
                 .hasMessageContaining("soa: 'ns1' (only valid with format zone)")
                 .hasMessageContaining("a..b");
         assertThatThrownBy(() -> dns("dns: {provider: route53, zone: db.example}\n"))
-                .hasMessageContaining("one of rfc2136, powerdns-api, zone-file");
+                .hasMessageContaining("one of rfc2136, zone-file");
     }
 
     @Test

@@ -115,7 +115,7 @@ public final class DocumentedDnsServers extends DnsServers {
 
     public static DocumentedDnsServers powerDns(Path directory) throws IOException {
         DocumentedDnsServers servers = new DocumentedDnsServers(directory);
-        List<String> blocks = codeBlocks("## PowerDNS, signed updates");
+        List<String> blocks = codeBlocks("## PowerDNS");
         servers.startOrCleanUp(() -> {
             List<String> commands =
                     new ArrayList<>(blocks.get(1).strip().lines().toList());

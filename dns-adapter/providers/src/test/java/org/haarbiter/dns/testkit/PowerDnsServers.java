@@ -6,20 +6,13 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.common.net.FreeEndpoint;
 
-/**
- * PowerDNS servers with one SQLite database each and the HTTP API on the primary. The secondary lags by about 2.5 s.
- */
+/** PowerDNS servers with one SQLite database each. The secondary lags by about 2.5 s. */
 public final class PowerDnsServers extends DnsServers {
-
-    public static final String API_KEY = "only-for-tests";
 
     private static final List<String> SCHEMAS = List.of(
             "/usr/share/pdns-backend-sqlite3/schema/schema.sqlite3.sql",
             "/usr/share/doc/pdns-backend-sqlite3/schema.sqlite3.sql");
-
-    private final HostPort api = FreeEndpoint.at("127.0.0.1");
 
     public PowerDnsServers(Path directory) throws IOException {
         super(directory);
@@ -31,23 +24,12 @@ public final class PowerDnsServers extends DnsServers {
         });
     }
 
-    /** The primary's API address. */
-    public HostPort api() {
-        return api;
-    }
-
-    private String primarySettings() {
+    private static String primarySettings() {
         return """
                 primary=yes
                 dnsupdate=yes
                 allow-dnsupdate-from=
-                webserver=yes
-                webserver-address=127.0.0.1
-                webserver-port=%d
-                webserver-allow-from=127.0.0.1
-                api=yes
-                api-key=%s
-                """.formatted(api.port(), API_KEY);
+                """;
     }
 
     private void start(String name, HostPort endpoint, String settings, String sql) throws IOException {
@@ -122,7 +104,6 @@ public final class PowerDnsServers extends DnsServers {
         lines.add(metadata("TSIG-ALLOW-AXFR", "k1"));
         lines.add(metadata("NOTIFY-DNSUPDATE", "1"));
         lines.add(metadata("SOA-EDIT-DNSUPDATE", "INCREASE"));
-        lines.add(metadata("SOA-EDIT-API", "INCREASE"));
         lines.add(metadata("ALSO-NOTIFY", secondary().toString()));
         return String.join("\n", lines);
     }
