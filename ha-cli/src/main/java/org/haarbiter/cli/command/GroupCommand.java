@@ -32,7 +32,6 @@ import picocli.CommandLine.Parameters;
             GroupHistoryCommand.class,
             GroupCommand.Set.class,
             GroupApplyCommand.class,
-            GroupEditCommand.class,
             GroupMoveCommand.class,
             GroupCommand.Forget.class
         })

@@ -4,12 +4,10 @@ import static org.haarbiter.common.model.text.EnumLabels.kebab;
 
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import org.haarbiter.cli.output.YamlText;
 import org.haarbiter.common.api.GroupSettings;
 import org.haarbiter.common.api.PolicyPatch;
 import org.haarbiter.common.api.TrafficClassSpec;
@@ -98,44 +96,6 @@ final class GroupFile {
             throw new SettingsException(errors, null);
         }
         return groups;
-    }
-
-    /** A group's current settings, as the text of a file that {@link #read} accepts. */
-    static String toYaml(String name, GroupSettings settings) {
-        Map<String, Object> group = new LinkedHashMap<>();
-        PolicyPatch policy = settings.policy();
-        putIfNotNull(group, "durability", policy.durability());
-        putIfNotNull(group, "max-lag-millis", policy.maxLagMillis());
-        putIfNotNull(group, "max-lag-transactions", policy.maxLagTransactions());
-        putIfNotNull(group, "on-no-sync-replica", policy.onNoSyncReplica());
-        putIfNotNull(group, "priority", policy.priority());
-        putIfNotNull(group, "drills", policy.drills());
-        putIfNotNull(group, "rebuild", policy.rebuild());
-        putIfNotNull(group, "site-policy", policy.sitePolicy());
-        putIfNotNull(group, "catch-up-timeout-millis", policy.catchUpTimeoutMillis());
-        Map<String, Object> members = new LinkedHashMap<>();
-        if (policy.promotionPriorities() != null) {
-            policy.promotionPriorities()
-                    .forEach((member, priority) -> members.put(member, Map.of("promotion-priority", priority)));
-        }
-        group.put("members", members);
-        Map<String, Object> classes = new LinkedHashMap<>();
-        for (TrafficClassSpec spec :
-                settings.trafficClasses() == null ? List.<TrafficClassSpec>of() : settings.trafficClasses()) {
-            classes.put(
-                    spec.name(),
-                    spec.pins().isEmpty()
-                            ? Map.of("follow", spec.target())
-                            : new TreeMap<>(Map.of("pin", spec.pins(), "fallback", spec.fallback())));
-        }
-        group.put("traffic-classes", classes);
-        return YamlText.of(Map.of("groups", Map.of(name, group)));
-    }
-
-    private static void putIfNotNull(Map<String, Object> group, String key, @Nullable Object value) {
-        if (value != null) {
-            group.put(key, value);
-        }
     }
 
     static SortedMap<String, GroupSettings> from(SettingsSection root) {

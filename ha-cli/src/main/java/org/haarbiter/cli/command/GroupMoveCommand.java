@@ -80,8 +80,8 @@ final class GroupMoveCommand extends MutatingCommand {
                                 + to + " (hactl why " + group + ")");
             }
             int code = run(target);
-            printMessage("An interrupted move does not transfer traffic classes: set them again (hactl group edit "
-                    + group + " --reason ...).");
+            printMessage("An interrupted move does not transfer traffic classes: set them again"
+                    + " (hactl traffic-class set " + group + " ... --reason ...).");
             return code;
         }
         sources.entrySet().removeIf(entry -> entry.getValue().epoch() == 0);

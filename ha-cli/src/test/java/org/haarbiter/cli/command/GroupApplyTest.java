@@ -8,10 +8,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
-import org.haarbiter.common.api.GroupSettings;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -91,7 +87,7 @@ class GroupApplyTest {
     }
 
     @Test
-    void fileReplacesPromotionPrioritiesAndSurvivesExport() throws IOException {
+    void fileReplacesPromotionPriorities() throws IOException {
         assertThat(hactl("group", "set", "orders", "--promotion-priority", "db-2=10000", REASON)
                         .err())
                 .contains("10000 (must be 0 to 9999)");
@@ -105,13 +101,6 @@ class GroupApplyTest {
                 .contains("site-policy: any -> prefer-same", "of db-2: 10 -> 100", "of db-3: 100 -> 0");
         assertThat(hactl("topology", "orders").out())
                 .contains("site-policy prefer-same", "catch-up timeout 0 ms", "never): db-3=0");
-        GroupSettings settings =
-                Objects.requireNonNull(GroupFile.read(List.of(Path.of(file))).get("orders"));
-        String exported = file("exported.yaml", GroupFile.toYaml("orders", settings));
-        assertThat(GroupFile.read(List.of(Path.of(exported))).values())
-                .extracting(GroupSettings::policy)
-                .containsExactly(settings.policy());
-        assertThat(hactl("group", "apply", "-f", exported, REASON).out()).contains("0 changed");
     }
 
     @Test
@@ -205,54 +194,5 @@ class GroupApplyTest {
                         .json()
                         .at("/groups/1/changes"))
                 .isEmpty();
-    }
-
-    private HactlResult edit(String editor) {
-        return HactlResult.run(
-                directory,
-                Map.of("HA_MASTERS", arbiter.address(), "EDITOR", editor),
-                "",
-                false,
-                "group",
-                "edit",
-                "orders",
-                REASON);
-    }
-
-    @Test
-    void editAppliesSavedSettings() throws IOException {
-        hactl("traffic-class", "set", "orders", "marketing", "--pin", "db-3", "--fallback", "any", REASON);
-
-        HactlResult unchanged = edit("true");
-        assertThat(unchanged.code()).as(unchanged.err()).isZero();
-        assertThat(unchanged.out()).isEqualTo("1 group(s): 0 changed, 1 unchanged\n");
-
-        HactlResult changed = edit("sed -i -e 's/priority: 5/priority: 2/' -e 's/fallback: any/fallback: none/'");
-        assertThat(changed.code()).as(changed.err()).isZero();
-        assertThat(changed.out())
-                .contains(
-                        "~ priority: 5 -> 2",
-                        "~ class marketing: pinned to db-3, falls back to any -> pinned to db-3",
-                        "1 changed");
-
-        assertThat(edit("false").err()).contains("the editor 'false' exited with code 1; nothing was changed");
-        HactlResult invalid = edit("sed -i 's/priority: 2/priority: 20/'");
-        assertThat(invalid.code()).isEqualTo(2);
-        assertThat(invalid.err()).contains("priority: 20 (must be 1 to 9)").contains("nothing was changed");
-        assertThat(readSavedDraft(invalid)).contains("priority: 20");
-        HactlResult renamed = edit("sed -i 's/orders:/items:/'");
-        assertThat(renamed.err()).contains("groups: items (must be orders)");
-        assertThat(readSavedDraft(renamed)).contains("items:");
-    }
-
-    /** Reads and deletes the draft file that hactl's message names. */
-    private static String readSavedDraft(HactlResult result) throws IOException {
-        Matcher file =
-                Pattern.compile("to retry, run hactl group apply -f (\\S+)").matcher(result.err());
-        assertThat(file.find()).as(result.err()).isTrue();
-        Path path = Path.of(file.group(1));
-        String content = Files.readString(path);
-        Files.delete(path);
-        return content;
     }
 }

@@ -231,8 +231,8 @@ public final class CommandValidator {
         Group group = snapshot.group();
         if (group != null) {
             return CommandOutcome.rejected("group '" + name + "' is already adopted, with primary " + group.primary()
-                    + " (" + group.primaryMember().address() + "; to change its policy: hactl group edit " + name
-                    + " --reason ...)");
+                    + " (" + group.primaryMember().address() + "; to change its policy: hactl group set " + name
+                    + " ... --reason ...)");
         }
         ReplicationProtocol kind = CommandArguments.protocol(command.registration());
         SortedSet<HostPort> members = CommandArguments.memberAddresses(command.registration());
