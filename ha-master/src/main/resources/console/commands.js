@@ -7,7 +7,7 @@
  * @property {string} [member] of the group
  * @property {string} [site]
  * @property {string} [name] of a master, a traffic class or DNS records
- * @property {number} [epoch] the group's epoch as displayed; for a note, the switch's epoch
+ * @property {number} [epoch] the group's epoch as displayed
  * @property {number} [id] of the change to undo
  * @property {string} [role] the role that this undo requires
  * @property {string[]} [restores] the subject and the values that this undo changes
@@ -62,8 +62,6 @@ export const COMMANDS = {
   drill: {title: 'Run drill', description: 'Runs a switchover to verify that another member can take over.', hactl: withSubject('drill')},
   'drill-kill': {title: 'Run kill drill', description: "Kills the primary's server to simulate a crash. Its service manager must restart it.", dangerous: true, expectedEpoch: true, hactl: subject => ['drill', subject.group, '--kill']},
   ack: {title: 'Acknowledge', description: "Acknowledges the group's failovers and clears the failover cooldown.", hactl: withSubject('ack')},
-  note: {title: 'Add note', description: 'Records the reason as a note on this switch, under your name. Nothing else changes.',
-    body: subject => ({epoch: subject.epoch}), hactl: subject => ['note', subject.group, '--switch', subject.epoch]},
   undo: {title: 'Undo', description: 'Restores the values from before this change. The undo of a switchover is a switchover back.',
     body: subject => ({id: subject.id}), hactl: subject => ['undo', subject.id]},
   'mark-release': {title: 'Mark release', description: 'Adds a release marker to the changes and the audit log. Nothing else changes.',

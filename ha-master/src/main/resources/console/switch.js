@@ -17,7 +17,7 @@ const MAX_SHARE = 0.75;
 /** The phases as the leader measured them, or else the intervals between log entries. @param {any} entry @param {any} live the group, while the switch runs */
 function bars(entry, live) {
   const since = ms => Math.max(0, ms - entry.events[0].timestampMillis);
-  const steps = entry.events.filter(event => event.kind !== 'note');
+  const steps = entry.events;
   const all = entry.timeline?.length
     ? entry.timeline.map(phase => ({...phase, name: PHASES[phase.name] ?? phase.name}))
     : steps.slice(1).map((event, i) => ({name: event.kind.replaceAll('-', ' '), fromMillis: since(steps[i].timestampMillis), toMillis: since(event.timestampMillis)}));
@@ -70,11 +70,8 @@ const markdown = entry => [
   `- Started: ${iso(entry.startedAtMillis)}`, `- Initiated by: ${escapeMarkdown(entry.origin.actor)}`, `- DNS: ${entry.dns}`,
   ...Object.entries(entry.evidence).map(([member, state]) => `- State of ${escapeMarkdown(member)}: ${escapeMarkdown(state)}`), '',
   '| time | step | message | log index |', '| --- | --- | --- | --- |',
-  ...entry.events.map(event => `| ${iso(event.timestampMillis)} | ${event.kind} | ${escapeMarkdown(eventMessage(event))} | ${event.index} |`), '',
+  ...entry.events.map(event => `| ${iso(event.timestampMillis)} | ${event.kind} | ${escapeMarkdown(event.message)} | ${event.index} |`), '',
   pageUrl()].join('\n');
-
-/** @param {any} event */
-const eventMessage = event => event.kind === 'note' ? `${event.actor}: ${event.message}` : event.message;
 
 /** @param {string} group @param {string} epoch */
 export function switchDetails(group, epoch) {
@@ -95,13 +92,13 @@ export function switchDetails(group, epoch) {
     <p class="summary">${summary(entry)}</p>
     ${running ? html`<p class="summary state switching">➜ ${running.phaseDetail}${groupSummary.lastSuccessfulSwitch ? ` Previous switch: ${outageText(groupSummary.lastSuccessfulSwitch.outage)}.` : ''}</p>` : nothing}
     <dl><dt>Started</dt><dd>${timestamp(entry.startedAtMillis, 'day')} UTC</dd><dt>Initiated by</dt><dd>${entry.origin.actor}</dd><dt>DNS</dt><dd>${entry.dns}${entry.outage?.dnsDelayMillis ? `, confirmed ${duration(entry.outage.dnsDelayMillis)} after writes resumed` : ''}</dd></dl>
-    <p class="actions">${copyButton('Copy as Markdown', () => markdown(entry))} ${groupSummary ? button('note', subject) : nothing}
+    <p class="actions">${copyButton('Copy as Markdown', () => markdown(entry))}
       ${why?.problems.some(item => item.code === 'FAILOVER_COOLDOWN') ? button('ack', subject) : nothing}${links({group})}</p>
     ${timeline(bars(entry, running))}
     ${entry.timeline?.some(phase => phase.name === 'prepared') ? html`<p class="muted">Writes continued while the candidate caught up. That time is not part of the write pause.</p>` : nothing}
     <div class="columns">
       ${Object.keys(entry.evidence).length ? html`<section><h2>Member states at the start</h2>${table('Evidence', ['Member', '~State'], Object.entries(entry.evidence).map(([member, state]) => [member, withPositions(state)]), true)}</section>` : nothing}
       ${live?.dns.desired.length ? html`<section><h2>Current DNS state by server</h2>${groupRecords(live.dns)}</section>` : nothing}</div>
-    <h2>Steps, hooks and notes</h2>${table('Steps', ['Time', '#Elapsed', 'Step', '~Message', '#Log index'],
-      entry.events.map(event => [timestamp(event.timestampMillis, 'millis'), duration(event.timestampMillis - entry.events[0].timestampMillis), event.kind, eventMessage(event), event.index]), true)}`;
+    <h2>Steps and hooks</h2>${table('Steps', ['Time', '#Elapsed', 'Step', '~Message', '#Log index'],
+      entry.events.map(event => [timestamp(event.timestampMillis, 'millis'), duration(event.timestampMillis - entry.events[0].timestampMillis), event.kind, event.message, event.index]), true)}`;
 }

@@ -68,8 +68,7 @@ public final class Hactl {
                     LogCommand.class,
                     ReportCommand.class,
                     SendReportCommand.class),
-            new Category(
-                    "Troubleshooting", CheckCommand.class, WhyCommand.class, ExplainCommand.class, NoteCommand.class),
+            new Category("Troubleshooting", CheckCommand.class, WhyCommand.class, ExplainCommand.class),
             new Category(
                     "Changing the primary",
                     PlanCommand.class,

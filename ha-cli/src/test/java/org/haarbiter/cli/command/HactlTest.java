@@ -744,14 +744,6 @@ class HactlTest {
     }
 
     @Test
-    void noteAppearsInAuditLog() {
-        assertThat(hactl("note", "orders", "--switch", "7", REASON).err())
-                .contains("group 'orders' has no switch 7 (must be 1 to 1)");
-        assertThat(hactl("note", "orders", REASON).out()).contains("note added to switch 1 of group 'orders'");
-        assertThat(hactl("log", "orders", "--switch", "1").out()).containsPattern("note +planned work");
-    }
-
-    @Test
     void groupPriorityMustBeInRange() {
         assertThat(hactl("group", "set", "orders", REASON).err()).contains("nothing to change: give --durability");
         HactlResult set = hactl("group", "set", "orders", "--priority", "1", REASON);

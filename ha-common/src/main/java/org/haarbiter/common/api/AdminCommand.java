@@ -111,13 +111,6 @@ public sealed interface AdminCommand {
     record Ack(String group, String actor, String reason) implements AdminCommand {}
 
     /**
-     * Records the reason in the audit log without changing anything.
-     *
-     * @param epoch the switch that the note refers to; 0 for the latest
-     */
-    record Note(String group, long epoch, String actor, String reason) implements AdminCommand {}
-
-    /**
      * Reverses a change of policy, DNS records, endpoints or traffic classes, or a switchover. Requires the role that
      * the change required. Rejected if the change has been superseded.
      *

@@ -7,7 +7,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.Set;
 import java.util.TreeMap;
 import org.haarbiter.common.api.AuditLogView;
 import org.haarbiter.common.api.EventView;
@@ -33,8 +32,8 @@ final class SwitchHistory {
      */
     private static final int MAX_RESPONSE_CHARS = 1_000_000;
 
-    /** The event kinds that are shown with the switch of their epoch, although they are not switch steps. */
-    private static final Set<String> ATTACHED_KINDS = Set.of("hook-finished", "note");
+    /** The kind of event that is shown with the switch of its epoch, although it is not a switch step. */
+    private static final String HOOK_FINISHED = "hook-finished";
 
     private static final List<String> PHASES =
             List.of("prepared", "start_committed", "sealed", "drained", "candidate_committed", "promoted", "dns");
@@ -75,7 +74,7 @@ final class SwitchHistory {
         }
         otherEvents.removeIf(event -> {
             List<AuditEvent> switchEvents =
-                    ATTACHED_KINDS.contains(event.kind()) ? steps.get(new Key(event.group(), event.epoch())) : null;
+                    event.kind().equals(HOOK_FINISHED) ? steps.get(new Key(event.group(), event.epoch())) : null;
             return switchEvents != null && switchEvents.add(event);
         });
         steps.values().removeIf(events -> events.get(0).timestampMillis() < query.sinceMillis());

@@ -373,8 +373,7 @@ class StateCodecTest {
                 new DnsEntries.EpochRaised("g", 9, 12, "me", "restored", 16),
                 new DnsEntries.SerialRaised(1_000, "me", "restored", 16),
                 new FleetEntries.FailoverSkipped(
-                        "g", "rule ADOPT", "a is hung", new TreeMap<>(Map.of("a", "hung")), 16),
-                new FleetEntries.NoteAdded("g", 1, "me", "ticket 4711", 17));
+                        "g", "rule ADOPT", "a is hung", new TreeMap<>(Map.of("a", "hung")), 16));
     }
 
     /** The entries of {@link #entriesWithoutRelease}, and the adoption and release of another group. */

@@ -44,7 +44,6 @@ public final class CommandTable {
             onGroup(AdminCommand.ConfirmAddresses.class, AddressCommands::confirm)
                     .checking(CommandArguments::moves),
             onGroup(AdminCommand.Ack.class, CommandValidator::acknowledge),
-            onGroup(AdminCommand.Note.class, CommandValidator::note),
             onState(AdminCommand.Undo.class, (state, command, millis) -> ChangeCommands.rejectUndo(state, command)),
             onState(AdminCommand.MarkRelease.class, ChangeCommands::mark).checking(ChangeCommands::checkMarker),
             onState(AdminCommand.Freeze.class, (state, command, millis) -> ChangeCommands.freeze(command, millis)),
@@ -118,7 +117,7 @@ public final class CommandTable {
     }
 
     /**
-     * Validates a command. The entry of an accepted command, except a note, also records it in the change history.
+     * Validates a command. The entry of an accepted command also records it in the change history.
      *
      * @param groups all known groups, adopted or not
      * @param snapshot supplies the snapshot of {@link #databaseGroup}; called only if the command needs it
@@ -138,7 +137,7 @@ public final class CommandTable {
         }
         CommandOutcome outcome = validator.get();
         LogEntry entry = outcome.entry();
-        return entry == null || command instanceof AdminCommand.Note
+        return entry == null
                 ? outcome
                 : ChangeCommands.recorded(
                         state,

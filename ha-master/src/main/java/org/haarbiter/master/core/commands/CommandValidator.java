@@ -82,17 +82,6 @@ public final class CommandValidator {
                 : null;
     }
 
-    static CommandOutcome note(GroupSnapshot snapshot, Group group, AdminCommand.Note command) {
-        long epoch = command.epoch() == 0 ? group.epoch() : command.epoch();
-        return epoch < 1 || epoch > group.epoch()
-                ? CommandOutcome.rejected(
-                        "group '" + group.name() + "' has no switch " + epoch + " (must be 1 to " + group.epoch() + ")")
-                : CommandOutcome.accepted(
-                        new FleetEntries.NoteAdded(
-                                group.name(), epoch, command.actor(), command.reason(), snapshot.timestampMillis()),
-                        "note added to switch " + epoch + " of group '" + group.name() + "'");
-    }
-
     static CommandOutcome pause(GroupSnapshot snapshot, AdminCommand.Pause command) {
         if (snapshot.group() == null && !snapshot.name().isEmpty()) {
             return rejectNotAdopted(snapshot);

@@ -185,20 +185,6 @@ public final class FleetEntries {
     }
 
     /**
-     * An operator has added a note to the audit log.
-     *
-     * @param epoch the switch that the note is about
-     */
-    @LogEntry.Kind("note")
-    public record NoteAdded(String group, long epoch, String actor, String text, long timestampMillis)
-            implements AtAnyEpoch {
-        @Override
-        public ClusterState applyTo(ClusterState state, long index) {
-            return state.withEvent(event(index, this, epoch, "note", actor, text, new TreeMap<>()));
-        }
-    }
-
-    /**
      * The primary of an observed group has failed, and an adopted group would have failed over. Only the audit log changes.
      *
      * @param evidence each member's last report

@@ -333,8 +333,7 @@ class ConsoleCommandsIT {
         navigate(GROUP_PAGE + "/switches/7");
         browser.await(".summary", "the process of " + newPrimary + " has exited");
         runCommand("ack", "");
-        runCommand("note", "");
-        browser.await("main td", "the-operator: a test");
+        browser.await("main td", "switch-completed");
         browser.assertUsable("a switch");
         assertThat(browser.printedPageCount()).as("printed pages").isEqualTo(1);
         browser.run("navigator.clipboard.writeText = () => Promise.reject(new Error('the clipboard requires HTTPS'))");

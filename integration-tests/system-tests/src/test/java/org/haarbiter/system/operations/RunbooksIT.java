@@ -201,7 +201,7 @@ class RunbooksIT {
         assertThat(rejected.err()).contains("Other masters are running with a log", "m1", "m2");
         start("m3");
         awaitVoters(MASTERS);
-        assertThat(hactl(List.of("note", TestCluster.GROUP, "--reason", "after the last snapshot"))
+        assertThat(hactl(List.of("mark", "shop-2.4", "--reason", "after the last snapshot"))
                         .exitCode())
                 .isZero();
         cluster.masters().awaitAudited("m3", TIMEOUT, "after the last snapshot");
