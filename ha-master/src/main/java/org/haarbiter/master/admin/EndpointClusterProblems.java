@@ -9,9 +9,9 @@ import java.util.function.Function;
 import java.util.stream.Collectors;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
-import org.haarbiter.master.core.observed.EndpointReport.CheckResult;
-import org.haarbiter.master.core.observed.EndpointReport.ClusterView;
-import org.haarbiter.master.core.state.EndpointGroup;
+import org.haarbiter.master.core.endpoints.EndpointGroup;
+import org.haarbiter.master.core.endpoints.EndpointReport.CheckResult;
+import org.haarbiter.master.core.endpoints.EndpointReport.ClusterView;
 import org.jspecify.annotations.Nullable;
 
 /** Finds the problems of a cluster whose servers each pass their own protocol check. */

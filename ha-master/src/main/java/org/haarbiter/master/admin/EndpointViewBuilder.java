@@ -11,11 +11,11 @@ import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.Severity;
 import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.commands.CommandArguments;
-import org.haarbiter.master.core.observed.EndpointReport;
+import org.haarbiter.master.core.endpoints.CheckedEndpoint;
+import org.haarbiter.master.core.endpoints.EndpointGroup;
+import org.haarbiter.master.core.endpoints.EndpointReport;
+import org.haarbiter.master.core.endpoints.EndpointWeights;
 import org.haarbiter.master.core.rules.Remedy;
-import org.haarbiter.master.core.state.CheckedEndpoint;
-import org.haarbiter.master.core.state.EndpointGroup;
-import org.haarbiter.master.core.state.EndpointWeights;
 import org.jspecify.annotations.Nullable;
 
 /** Builds the API view of an endpoint group. Must be used on the arbiter's thread. */

@@ -5,7 +5,7 @@ import org.haarbiter.common.protocol.EndpointCheckResultMessage;
 import org.haarbiter.common.protocol.EndpointClusterViewMessage;
 import org.haarbiter.common.protocol.EndpointGroupMessage;
 import org.haarbiter.common.protocol.EndpointsResponse;
-import org.haarbiter.master.core.observed.EndpointReport;
+import org.haarbiter.master.core.endpoints.EndpointReport;
 
 /** The wire format of a master's report on endpoints to the leader. */
 public final class EndpointReportCodec {

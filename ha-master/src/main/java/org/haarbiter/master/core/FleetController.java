@@ -4,15 +4,15 @@ import java.util.Collections;
 import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
-import org.haarbiter.master.core.observed.EndpointReport;
-import org.haarbiter.master.core.observed.EndpointVotes;
+import org.haarbiter.master.core.endpoints.EndpointGroup;
+import org.haarbiter.master.core.endpoints.EndpointReport;
+import org.haarbiter.master.core.endpoints.EndpointVotes;
 import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.RuleSettings;
 import org.haarbiter.master.core.state.Change;
 import org.haarbiter.master.core.state.ChangeEntries;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.DnsEntries;
-import org.haarbiter.master.core.state.EndpointGroup;
 import org.haarbiter.master.core.state.FleetEntries;
 import org.haarbiter.master.core.state.GroupTombstone;
 import org.haarbiter.master.core.state.LogEntry;
@@ -52,7 +52,8 @@ final class FleetController {
     private final TreeMap<String, Long> removedGroupNames = new TreeMap<>();
 
     FleetController(RuleSettings settings, QuorumTopology masters) {
-        this.votes = new EndpointVotes(masters, VOTE_TTL_TIMEOUTS * Nanos.ofMillis(settings.heartbeatTimeoutMillis()));
+        this.votes =
+                new EndpointVotes(masters.all(), VOTE_TTL_TIMEOUTS * Nanos.ofMillis(settings.heartbeatTimeoutMillis()));
     }
 
     void onLeaderStarted() {
@@ -168,6 +169,6 @@ final class FleetController {
 
     /** Replaces the masters after one has joined or left. */
     void setMasters(QuorumTopology newMasters) {
-        votes.setMasters(newMasters);
+        votes.setMasters(newMasters.all());
     }
 }

@@ -44,7 +44,7 @@ import org.haarbiter.common.tls.Pem;
 import org.haarbiter.common.tls.TlsContext;
 import org.haarbiter.common.tls.TlsDirectory;
 import org.haarbiter.common.tls.TlsSettings;
-import org.haarbiter.master.core.state.Enrollments;
+import org.haarbiter.master.core.enrollment.Enrollments;
 import org.haarbiter.master.dns.ZoneBuilder;
 import org.haarbiter.master.pki.CertificateAuthority;
 import org.haarbiter.master.pki.EnrollmentService;

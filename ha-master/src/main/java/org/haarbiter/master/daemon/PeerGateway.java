@@ -8,7 +8,7 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MasterAddresses;
 import org.haarbiter.master.codec.EndpointReportCodec;
 import org.haarbiter.master.codec.PeerLivenessCodec;
-import org.haarbiter.master.core.observed.EndpointReport;
+import org.haarbiter.master.core.endpoints.EndpointReport;
 import org.haarbiter.master.core.observed.PeerLivenessReport;
 import org.haarbiter.master.core.observed.PeerLivenessReport.MemberName;
 import org.haarbiter.master.loop.MasterLoop;

@@ -10,7 +10,7 @@ import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.dns.DesiredRecords;
 import org.haarbiter.dns.server.RecordData;
-import org.haarbiter.master.core.state.EndpointGroup;
+import org.haarbiter.master.core.endpoints.EndpointGroup;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.GroupTombstone;
 import org.haarbiter.master.core.state.TrafficClass;

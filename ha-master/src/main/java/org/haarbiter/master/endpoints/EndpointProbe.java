@@ -38,8 +38,8 @@ import java.util.function.Consumer;
 import javax.net.ssl.SSLParameters;
 import org.haarbiter.common.model.CheckKind;
 import org.haarbiter.common.time.Ticker;
-import org.haarbiter.master.core.observed.EndpointReport.ClusterView;
-import org.haarbiter.master.core.state.EndpointCheck;
+import org.haarbiter.master.core.endpoints.EndpointCheck;
+import org.haarbiter.master.core.endpoints.EndpointReport.ClusterView;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -8,7 +8,7 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.haarbiter.master.core.Arbiter;
-import org.haarbiter.master.core.observed.EndpointReport;
+import org.haarbiter.master.core.endpoints.EndpointReport;
 import org.haarbiter.master.core.state.QuorumTopology;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;

@@ -23,8 +23,8 @@ import io.netty.handler.codec.http2.Http2Settings;
 import io.netty.util.ReferenceCountUtil;
 import java.util.List;
 import java.util.function.Consumer;
-import org.haarbiter.master.core.observed.EndpointReport.ClusterView;
-import org.haarbiter.master.core.state.EndpointCheck;
+import org.haarbiter.master.core.endpoints.EndpointCheck;
+import org.haarbiter.master.core.endpoints.EndpointReport.ClusterView;
 import org.haarbiter.master.endpoints.EndpointProbe.Outcome;
 
 /**

@@ -6,7 +6,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.TreeSet;
 import java.util.function.Function;
 import java.util.stream.Collectors;
-import org.haarbiter.master.core.observed.EndpointReport.ClusterView;
+import org.haarbiter.master.core.endpoints.EndpointReport.ClusterView;
 import org.haarbiter.master.endpoints.EndpointProbe.Outcome;
 import org.jspecify.annotations.Nullable;
 

@@ -9,7 +9,7 @@ import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.SimpleChannelInboundHandler;
 import java.util.List;
 import java.util.function.Consumer;
-import org.haarbiter.master.core.state.EndpointCheck;
+import org.haarbiter.master.core.endpoints.EndpointCheck;
 import org.haarbiter.master.endpoints.EndpointProbe.Outcome;
 import org.jspecify.annotations.Nullable;
 

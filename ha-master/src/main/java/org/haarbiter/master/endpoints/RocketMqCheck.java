@@ -6,8 +6,8 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import java.nio.charset.StandardCharsets;
-import org.haarbiter.master.core.observed.EndpointReport.ClusterView;
-import org.haarbiter.master.core.state.EndpointCheck;
+import org.haarbiter.master.core.endpoints.EndpointCheck;
+import org.haarbiter.master.core.endpoints.EndpointReport.ClusterView;
 import org.haarbiter.master.endpoints.EndpointProbe.Outcome;
 import org.jspecify.annotations.Nullable;
 

@@ -4,7 +4,7 @@ import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
-import org.haarbiter.master.core.observed.EndpointReport.ClusterView;
+import org.haarbiter.master.core.endpoints.EndpointReport.ClusterView;
 import org.haarbiter.master.endpoints.EndpointProbe.Outcome;
 import org.jspecify.annotations.Nullable;
 

@@ -28,7 +28,7 @@ import org.haarbiter.common.protocol.JoinRequest;
 import org.haarbiter.common.protocol.JoinResponse;
 import org.haarbiter.common.tls.Pem;
 import org.haarbiter.common.tls.TlsContext;
-import org.haarbiter.master.core.state.Enrollments.Holder;
+import org.haarbiter.master.core.enrollment.Enrollments.Holder;
 import org.haarbiter.master.raft.ReplicatedLog;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;

@@ -13,8 +13,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import org.haarbiter.common.api.ReportView;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.ResourceUsage;
+import org.haarbiter.master.core.reports.ReportState;
 import org.haarbiter.master.core.state.ClusterState;
-import org.haarbiter.master.core.state.ReportState;
 
 /**
  * Each group's current resource usage, and its peaks since the last daily record. This is soft state. Every master

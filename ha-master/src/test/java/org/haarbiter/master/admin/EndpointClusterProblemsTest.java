@@ -9,12 +9,12 @@ import org.haarbiter.common.model.CheckKind;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.master.codec.EndpointReportCodec;
-import org.haarbiter.master.core.observed.EndpointReport;
-import org.haarbiter.master.core.observed.EndpointReport.CheckResult;
-import org.haarbiter.master.core.observed.EndpointReport.ClusterView;
-import org.haarbiter.master.core.state.CheckedEndpoint;
-import org.haarbiter.master.core.state.EndpointCheck;
-import org.haarbiter.master.core.state.EndpointGroup;
+import org.haarbiter.master.core.endpoints.CheckedEndpoint;
+import org.haarbiter.master.core.endpoints.EndpointCheck;
+import org.haarbiter.master.core.endpoints.EndpointGroup;
+import org.haarbiter.master.core.endpoints.EndpointReport;
+import org.haarbiter.master.core.endpoints.EndpointReport.CheckResult;
+import org.haarbiter.master.core.endpoints.EndpointReport.ClusterView;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 

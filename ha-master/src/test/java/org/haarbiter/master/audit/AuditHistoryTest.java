@@ -14,11 +14,11 @@ import java.util.stream.Collectors;
 import java.util.stream.LongStream;
 import java.util.zip.GZIPOutputStream;
 import org.haarbiter.master.codec.StateCodec;
+import org.haarbiter.master.core.enrollment.Enrollments;
+import org.haarbiter.master.core.reports.ReportState;
 import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ChangeHistory;
 import org.haarbiter.master.core.state.ClusterState;
-import org.haarbiter.master.core.state.Enrollments;
-import org.haarbiter.master.core.state.ReportState;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 

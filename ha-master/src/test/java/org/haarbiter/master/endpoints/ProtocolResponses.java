@@ -14,7 +14,7 @@ import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
 import org.haarbiter.common.model.CheckKind;
-import org.haarbiter.master.core.state.EndpointCheck;
+import org.haarbiter.master.core.endpoints.EndpointCheck;
 import org.haarbiter.master.endpoints.EndpointProbe.Outcome;
 
 /** Builds responses to protocol checks, and passes them through the handlers that a master uses. */

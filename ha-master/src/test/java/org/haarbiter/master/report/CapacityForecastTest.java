@@ -9,7 +9,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import org.haarbiter.common.api.ReportView;
 import org.haarbiter.common.model.ResourceUsage;
-import org.haarbiter.master.core.state.ReportState;
+import org.haarbiter.master.core.reports.ReportState;
 import org.junit.jupiter.api.Test;
 
 class CapacityForecastTest {

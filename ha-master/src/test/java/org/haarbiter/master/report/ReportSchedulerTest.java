@@ -14,10 +14,10 @@ import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.CommandResult;
 import org.haarbiter.common.api.ReportView;
 import org.haarbiter.common.model.ResourceUsage;
+import org.haarbiter.master.core.reports.ReportState;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.FleetEntries;
 import org.haarbiter.master.core.state.LogEntry;
-import org.haarbiter.master.core.state.ReportState;
 import org.junit.jupiter.api.Test;
 
 /** Each scheduler stands for one master; they share the log. */

@@ -7,11 +7,11 @@ import java.util.TreeSet;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.model.CheckKind;
 import org.haarbiter.master.core.commands.CommandArguments;
-import org.haarbiter.master.core.observed.EndpointReport;
-import org.haarbiter.master.core.state.CheckedEndpoint;
+import org.haarbiter.master.core.endpoints.CheckedEndpoint;
+import org.haarbiter.master.core.endpoints.EndpointCheck;
+import org.haarbiter.master.core.endpoints.EndpointGroup;
+import org.haarbiter.master.core.endpoints.EndpointReport;
 import org.haarbiter.master.core.state.DnsEntries;
-import org.haarbiter.master.core.state.EndpointCheck;
-import org.haarbiter.master.core.state.EndpointGroup;
 import org.haarbiter.master.endpoints.RiseFallCounter;
 import org.jspecify.annotations.Nullable;
 

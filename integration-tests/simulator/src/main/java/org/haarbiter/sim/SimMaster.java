@@ -14,7 +14,7 @@ import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.HeartbeatResponder;
-import org.haarbiter.master.core.observed.EndpointReport;
+import org.haarbiter.master.core.endpoints.EndpointReport;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.PeerLivenessReport;
 import org.haarbiter.master.core.observed.PeerLivenessReport.MemberName;

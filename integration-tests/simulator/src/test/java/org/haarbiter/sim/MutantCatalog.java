@@ -304,13 +304,13 @@ final class MutantCatalog {
                     2_000),
             mutant(
                     "a single master's vote marks an endpoint down",
-                    master("observed/EndpointVotes"),
-                    "return voters().size() / 2 + 1;",
+                    master("endpoints/EndpointVotes"),
+                    "return masters.size() / 2 + 1;",
                     "return 1;",
                     4_000),
             mutant(
                     "an unhealthy endpoint is served although enough others are healthy",
-                    master("state/EndpointGroup"),
+                    master("endpoints/EndpointGroup"),
                     "checked.isEligible() || (!enough && checked.state().served()",
                     "checked.isEligible() || (checked.state().served()",
                     4_000),

@@ -1,13 +1,21 @@
 package org.haarbiter.architecture;
 
+import static com.tngtech.archunit.base.DescribedPredicate.not;
+import static com.tngtech.archunit.core.domain.JavaAccess.Predicates.target;
+import static com.tngtech.archunit.core.domain.JavaAccess.Predicates.targetOwner;
+import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAnyPackage;
+import static com.tngtech.archunit.core.domain.JavaClass.Predicates.type;
+import static com.tngtech.archunit.core.domain.properties.HasName.Predicates.nameMatching;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static com.tngtech.archunit.library.Architectures.layeredArchitecture;
 import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.tngtech.archunit.base.DescribedPredicate;
 import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.domain.JavaClasses;
+import com.tngtech.archunit.core.domain.properties.HasName;
 import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.core.importer.Location;
 import com.tngtech.archunit.junit.AnalyzeClasses;
@@ -15,12 +23,18 @@ import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
 import com.tngtech.archunit.library.dependencies.SliceAssignment;
 import com.tngtech.archunit.library.dependencies.SliceIdentifier;
+import org.haarbiter.master.core.state.ChangeHistory;
+import org.haarbiter.master.core.state.ClusterState;
 
 /** The allowed dependencies between packages; see docs/explanation/architecture.md. */
 @AnalyzeClasses(
         packages = "org.haarbiter",
         importOptions = {ImportOption.DoNotIncludeTests.class, LayersTest.DoNotIncludeTestJars.class})
 class LayersTest {
+    private static final String RULES = "org.haarbiter.master.core.rules";
+    private static final String ENDPOINTS = "org.haarbiter.master.core.endpoints";
+    private static final String REPORTS = "org.haarbiter.master.core.reports";
+    private static final String ENROLLMENT = "org.haarbiter.master.core.enrollment";
 
     /** Excludes other modules' test jars, which ArchUnit does not recognize as tests. */
     static final class DoNotIncludeTestJars implements ImportOption {
@@ -192,16 +206,21 @@ class LayersTest {
             .orShould()
             .callMethod(Runtime.class, "halt", int.class);
 
-    /** Replicated state, observed state, rules, operator commands: each layer may use only those before it. */
+    /**
+     * Replicated state, observed state, rules, operator commands: each layer may use only those before it. The features
+     * other than failover lie below them all, because {@link ClusterState} contains their state.
+     */
     @ArchTest
     static final ArchRule MASTER_CORE_IS_LAYERED = layeredArchitecture()
             .consideringOnlyDependenciesInAnyPackage("org.haarbiter.master.core..")
+            .layer("features")
+            .definedBy(ENDPOINTS, REPORTS, ENROLLMENT)
             .layer("state")
             .definedBy("org.haarbiter.master.core.state")
             .layer("observed")
             .definedBy("org.haarbiter.master.core.observed")
             .layer("rules")
-            .definedBy("org.haarbiter.master.core.rules")
+            .definedBy(RULES)
             .layer("commands")
             .definedBy("org.haarbiter.master.core.commands")
             .layer("core")
@@ -213,7 +232,49 @@ class LayersTest {
             .whereLayer("rules")
             .mayOnlyBeAccessedByLayers("commands", "core")
             .whereLayer("observed")
-            .mayOnlyBeAccessedByLayers("rules", "commands", "core");
+            .mayOnlyBeAccessedByLayers("rules", "commands", "core")
+            .whereLayer("features")
+            .mayOnlyBeAccessedByLayers("state", "commands", "core")
+            .whereLayer("features")
+            .mayNotAccessAnyLayer();
+
+    /**
+     * A failover can be understood without endpoint groups, reports, enrollment and the change history. Their log entries
+     * and the change history must stay in {@code state}, so they are selected by name.
+     */
+    @ArchTest
+    static final ArchRule RULES_DO_NOT_DEPEND_ON_OTHER_FEATURES = noClasses()
+            .that()
+            .resideInAPackage(RULES)
+            .should()
+            .dependOnClassesThat(resideInAnyPackage(ENDPOINTS, REPORTS, ENROLLMENT)
+                    .or(inState(
+                            "(ReportEntries|EnrollmentEntries|Setting|SettingLookup)(\\$.*)?|DnsEntries\\$Endpoint.*")))
+            .orShould()
+            .accessTargetWhere(targetOwner(type(ClusterState.class))
+                    .and(target(nameMatching(".*([eE]ndpoint|[rR]eports|[eE]nrollments).*|withChanges"))));
+
+    @ArchTest
+    static final ArchRule RULES_READ_ONLY_THE_FREEZE_OF_THE_CHANGE_HISTORY = noClasses()
+            .that()
+            .resideInAPackage(RULES)
+            .should()
+            .accessTargetWhere(
+                    targetOwner(type(ChangeHistory.class)).and(not(target(nameMatching("freezeAt|freezeProblem")))));
+
+    /** An operator has requested a scheduled switchover, so the rule that starts it records it as a change. */
+    @ArchTest
+    static final ArchRule RULES_RECORD_ONLY_SCHEDULED_SWITCHOVERS = noClasses()
+            .that()
+            .resideInAPackage(RULES)
+            .and()
+            .doNotHaveSimpleName("SwitchoverInitiator")
+            .should()
+            .dependOnClassesThat(inState("(Change|ChangeEntries)(\\$.*)?"));
+
+    private static DescribedPredicate<HasName> inState(String classNames) {
+        return nameMatching("org\\.haarbiter\\.master\\.core\\.state\\.(" + classNames + ")");
+    }
 
     /** Each package is a slice of its own, so this also finds a cycle between a package and its subpackages. */
     @ArchTest
@@ -225,7 +286,7 @@ class LayersTest {
     static final ArchRule NO_CYCLES_AMONG_RULES = slices().assignedFrom(new SliceAssignment() {
                 @Override
                 public SliceIdentifier getIdentifierOf(JavaClass type) {
-                    return type.getPackageName().equals("org.haarbiter.master.core.rules")
+                    return type.getPackageName().equals(RULES)
                             ? SliceIdentifier.of(type.getName().split("\\$", -1)[0])
                             : SliceIdentifier.ignore();
                 }

@@ -2,12 +2,12 @@ package org.haarbiter.master.core.commands;
 
 import java.util.Objects;
 import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.master.core.endpoints.CheckedEndpoint;
+import org.haarbiter.master.core.endpoints.EndpointGroup;
 import org.haarbiter.master.core.rules.CommandOutcome;
-import org.haarbiter.master.core.state.CheckedEndpoint;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.DnsEntries;
 import org.haarbiter.master.core.state.DnsNameConflicts;
-import org.haarbiter.master.core.state.EndpointGroup;
 import org.jspecify.annotations.Nullable;
 
 /** Validates commands on endpoint groups. Stateless. */

@@ -4,10 +4,10 @@ import java.util.List;
 import java.util.Objects;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.model.NameSyntax;
+import org.haarbiter.master.core.enrollment.Enrollments;
 import org.haarbiter.master.core.rules.CommandOutcome;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.EnrollmentEntries;
-import org.haarbiter.master.core.state.Enrollments;
 import org.jspecify.annotations.Nullable;
 
 /** Validates the commands on join tokens and certificates. */

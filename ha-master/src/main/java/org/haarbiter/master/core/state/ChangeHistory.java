@@ -6,6 +6,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import org.haarbiter.master.core.endpoints.CheckedEndpoint;
+import org.haarbiter.master.core.endpoints.EndpointGroup;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -8,6 +8,9 @@ import java.util.Objects;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import org.haarbiter.master.core.endpoints.EndpointGroup;
+import org.haarbiter.master.core.enrollment.Enrollments;
+import org.haarbiter.master.core.reports.ReportState;
 import org.jspecify.annotations.Nullable;
 import org.pcollections.TreePMap;
 

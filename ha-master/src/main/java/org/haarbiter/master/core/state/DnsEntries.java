@@ -8,6 +8,8 @@ import java.util.List;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import org.haarbiter.master.core.endpoints.CheckedEndpoint;
+import org.haarbiter.master.core.endpoints.EndpointGroup;
 import org.jspecify.annotations.Nullable;
 
 /** The log entries about DNS records. */

@@ -10,6 +10,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MasterAddresses;
+import org.haarbiter.master.core.enrollment.Enrollments;
 
 /** The log entries that change the {@link Enrollments}. They belong to no group, so they never delay a decision. */
 public final class EnrollmentEntries {

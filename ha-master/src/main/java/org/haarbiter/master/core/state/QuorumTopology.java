@@ -21,6 +21,13 @@ public record QuorumTopology(String self, SortedMap<String, String> sites) {
         sites = Collections.unmodifiableSortedMap(new TreeMap<>(sites));
     }
 
+    /** Every master, including this one. */
+    public SortedSet<String> all() {
+        TreeSet<String> names = new TreeSet<>(sites.keySet());
+        names.add(self);
+        return names;
+    }
+
     /** Every master but this one. */
     public SortedSet<String> others() {
         TreeSet<String> names = new TreeSet<>(sites.keySet());

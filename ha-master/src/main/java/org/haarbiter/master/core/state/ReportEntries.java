@@ -7,6 +7,7 @@ import java.time.LocalDate;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SortedMap;
+import org.haarbiter.master.core.reports.ReportState;
 
 /** The log entries of reports. No rule depends on them. */
 public final class ReportEntries {

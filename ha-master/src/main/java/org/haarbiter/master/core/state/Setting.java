@@ -3,6 +3,8 @@ package org.haarbiter.master.core.state;
 import java.util.List;
 import java.util.Objects;
 import java.util.TreeMap;
+import org.haarbiter.master.core.endpoints.CheckedEndpoint;
+import org.haarbiter.master.core.endpoints.EndpointGroup;
 import org.jspecify.annotations.Nullable;
 
 /** The part of the state that a {@link Change} affects, with its value at one time. Immutable. */

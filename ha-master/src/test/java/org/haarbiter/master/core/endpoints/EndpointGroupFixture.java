@@ -1,4 +1,4 @@
-package org.haarbiter.master.core.state;
+package org.haarbiter.master.core.endpoints;
 
 import java.util.SortedMap;
 import java.util.TreeMap;

@@ -1,4 +1,4 @@
-package org.haarbiter.master.core.observed;
+package org.haarbiter.master.core.endpoints;
 
 import java.util.ArrayList;
 import java.util.List;
@@ -6,9 +6,6 @@ import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import org.haarbiter.master.core.state.CheckedEndpoint;
-import org.haarbiter.master.core.state.EndpointGroup;
-import org.haarbiter.master.core.state.QuorumTopology;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -26,17 +23,18 @@ public final class EndpointVotes {
 
     private record Vote(EndpointReport report, long requestedNanos) {}
 
-    private QuorumTopology masters;
+    private SortedSet<String> masters;
     private final long voteTtlNanos;
     private final TreeMap<String, Vote> votes = new TreeMap<>();
 
     /**
      * Starts without any votes.
      *
+     * @param masters the names of all masters, including this one
      * @param voteTtlNanos how long a master's report is valid after it was requested
      */
-    public EndpointVotes(QuorumTopology masters, long voteTtlNanos) {
-        this.masters = masters;
+    public EndpointVotes(SortedSet<String> masters, long voteTtlNanos) {
+        this.masters = new TreeSet<>(masters);
         this.voteTtlNanos = voteTtlNanos;
     }
 
@@ -48,28 +46,21 @@ public final class EndpointVotes {
     /** Records a master's report, which may be this master's own. */
     public void recordReport(String master, EndpointReport report, long requestedNanos) {
         Vote previous = votes.get(master);
-        boolean known = master.equals(masters.self()) || masters.others().contains(master);
-        if (known && (previous == null || previous.requestedNanos() < requestedNanos)) {
+        if (masters.contains(master) && (previous == null || previous.requestedNanos() < requestedNanos)) {
             votes.put(master, new Vote(report, requestedNanos));
         }
     }
 
     /** How many masters must agree. */
-    int quorum() {
-        return voters().size() / 2 + 1;
-    }
-
-    SortedSet<String> voters() {
-        TreeSet<String> names = new TreeSet<>(masters.others());
-        names.add(masters.self());
-        return names;
+    private int quorum() {
+        return masters.size() / 2 + 1;
     }
 
     /** Each master's current check result for an endpoint; null for a master without one. */
     public SortedMap<String, EndpointReport.@Nullable CheckResult> checkResults(
             EndpointGroup group, String endpoint, long nowNanos) {
         TreeMap<String, EndpointReport.@Nullable CheckResult> results = new TreeMap<>();
-        for (String master : voters()) {
+        for (String master : masters) {
             Vote vote = votes.get(master);
             EndpointReport.GroupResults groupResults = vote == null || nowNanos - vote.requestedNanos() > voteTtlNanos
                     ? null
@@ -128,8 +119,8 @@ public final class EndpointVotes {
     }
 
     /** Replaces the masters after one has joined or left. */
-    public void setMasters(QuorumTopology newMasters) {
-        masters = newMasters;
-        votes.keySet().retainAll(voters());
+    public void setMasters(SortedSet<String> newMasters) {
+        masters = new TreeSet<>(newMasters);
+        votes.keySet().retainAll(masters);
     }
 }

@@ -1,4 +1,4 @@
-package org.haarbiter.master.core.state;
+package org.haarbiter.master.core.endpoints;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -9,7 +9,7 @@ import java.util.TreeMap;
 import org.haarbiter.common.model.CheckKind;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
-import org.haarbiter.master.core.state.CheckedEndpoint.OverrideMode;
+import org.haarbiter.master.core.endpoints.CheckedEndpoint.OverrideMode;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 

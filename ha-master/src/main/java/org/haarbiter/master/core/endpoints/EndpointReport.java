@@ -1,10 +1,8 @@
-package org.haarbiter.master.core.observed;
+package org.haarbiter.master.core.endpoints;
 
 import java.util.Collections;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import org.haarbiter.master.core.state.EndpointCheck;
-import org.haarbiter.master.core.state.EndpointGroup;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -1,4 +1,4 @@
-package org.haarbiter.master.core.state;
+package org.haarbiter.master.core.endpoints;
 
 import java.util.ArrayList;
 import java.util.Collections;
@@ -177,7 +177,7 @@ public record EndpointGroup(
     }
 
     /** The group after these verdicts. Verdicts on endpoints that the group no longer has are ignored. */
-    EndpointGroup withVerdicts(SortedMap<String, HealthVerdict> verdicts, long timestampMillis) {
+    public EndpointGroup withVerdicts(SortedMap<String, HealthVerdict> verdicts, long timestampMillis) {
         TreeMap<String, CheckedEndpoint> updated = new TreeMap<>(endpoints);
         verdicts.forEach((endpoint, verdict) -> updated.computeIfPresent(
                 endpoint,
@@ -202,7 +202,7 @@ public record EndpointGroup(
     }
 
     /** The group, marked with the index of an entry that may have changed its DNS records. */
-    EndpointGroup withDnsIndex(long index) {
+    public EndpointGroup withDnsIndex(long index) {
         return new EndpointGroup(name, ttlSeconds, mode, minHealthy, check, loads, setIndex, index, endpoints);
     }
 
@@ -256,7 +256,7 @@ public record EndpointGroup(
     }
 
     /** True if both groups have the same DNS records. */
-    boolean hasSameDnsAs(EndpointGroup other) {
+    public boolean hasSameDnsAs(EndpointGroup other) {
         if (ttlSeconds != other.ttlSeconds
                 || mode != other.mode
                 || !loads.equals(other.loads)
@@ -273,7 +273,7 @@ public record EndpointGroup(
     }
 
     /** The changes since the given state, as text for operators; empty if no visible change happened. */
-    String describeChanges(EndpointGroup before) {
+    public String describeChanges(EndpointGroup before) {
         List<String> changes = new ArrayList<>();
         endpoints.forEach((endpoint, checked) -> {
             CheckedEndpoint previous = before.endpoints.get(endpoint);

@@ -1,4 +1,4 @@
-package org.haarbiter.master.core.state;
+package org.haarbiter.master.core.endpoints;
 
 import org.jspecify.annotations.Nullable;
 
@@ -78,7 +78,7 @@ public record CheckedEndpoint(String address, String site, int weight, int order
             @Nullable ManualOverride override) {}
 
     /** The state of an endpoint before its first check. */
-    static State unchecked(boolean served, long timestampMillis, @Nullable ManualOverride override) {
+    public static State unchecked(boolean served, long timestampMillis, @Nullable ManualOverride override) {
         return new State(Health.UNCHECKED, "", timestampMillis, served, override);
     }
 
@@ -96,7 +96,8 @@ public record CheckedEndpoint(String address, String site, int weight, int order
         return state.health() == Health.HEALTHY || (state.health() == Health.UNCHECKED && state.served());
     }
 
-    CheckedEndpoint withState(State newState) {
+    /** The endpoint in another state. */
+    public CheckedEndpoint withState(State newState) {
         return new CheckedEndpoint(address, site, weight, order, capacity, newState);
     }
 

@@ -1,4 +1,4 @@
-package org.haarbiter.master.core.state;
+package org.haarbiter.master.core.enrollment;
 
 import java.util.Collection;
 import java.util.Collections;
@@ -11,6 +11,7 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MasterAddresses;
 import org.haarbiter.common.model.Roster;
 import org.jspecify.annotations.Nullable;
+import org.pcollections.TreePMap;
 
 /**
  * The replicated state of the built-in CA. It holds no secret. Immutable.
@@ -79,8 +80,8 @@ public record Enrollments(SortedMap<String, Token> tokens, SortedMap<String, Hol
     }
 
     public Enrollments {
-        tokens = ClusterState.persistent(tokens);
-        holders = ClusterState.persistent(holders);
+        tokens = persistent(tokens);
+        holders = persistent(holders);
     }
 
     /** The agent of this name, or the master if the group is empty; null if it is not enrolled. */
@@ -146,16 +147,19 @@ public record Enrollments(SortedMap<String, Token> tokens, SortedMap<String, Hol
                 : "the limit of " + MAX_HOLDERS_PER_GROUP + " certificates per group is reached; revoke unused ones";
     }
 
-    Enrollments withTokens(SortedMap<String, Token> newTokens) {
+    /** The state with other join tokens. */
+    public Enrollments withTokens(SortedMap<String, Token> newTokens) {
         return new Enrollments(newTokens, holders, roster);
     }
 
-    Enrollments withHolder(Holder holder) {
-        return new Enrollments(tokens, ClusterState.persistent(holders).plus(holder.id(), holder), roster);
+    /** The state with this holder added or replaced. */
+    public Enrollments withHolder(Holder holder) {
+        return new Enrollments(tokens, persistent(holders).plus(holder.id(), holder), roster);
     }
 
     /** The version follows the clock, so that agents also accept the changes of masters restored from a backup. */
-    Enrollments withRoster(SortedMap<String, MasterAddresses> voters, SortedSet<String> revoked, long timestampMillis) {
+    public Enrollments withRoster(
+            SortedMap<String, MasterAddresses> voters, SortedSet<String> revoked, long timestampMillis) {
         TreeMap<String, HostPort> removed = new TreeMap<>(roster.removed());
         for (Holder master : holdersOf("")) {
             MasterAddresses former = roster.masters().get(master.name());
@@ -167,5 +171,10 @@ public record Enrollments(SortedMap<String, Token> tokens, SortedMap<String, Hol
         }
         return new Enrollments(
                 tokens, holders, new Roster(Math.max(roster.version() + 1, timestampMillis), voters, removed, revoked));
+    }
+
+    /** Avoids a copy of all holders for each certificate. */
+    private static <V> TreePMap<String, V> persistent(SortedMap<String, V> map) {
+        return map instanceof TreePMap<String, V> persistentMap ? persistentMap : TreePMap.from(map);
     }
 }

@@ -1,9 +1,10 @@
-package org.haarbiter.master.core.state;
+package org.haarbiter.master.core.reports;
 
 import java.util.List;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import org.haarbiter.common.model.ResourceUsage;
+import org.pcollections.TreePMap;
 
 /**
  * What the next leader needs to continue the reports.
@@ -19,7 +20,7 @@ public record ReportState(SortedMap<String, Long> delivered, List<DailyUsage> us
     public static final ReportState EMPTY = new ReportState(new TreeMap<>(), List.of());
 
     public ReportState {
-        delivered = ClusterState.persistent(delivered);
+        delivered = TreePMap.from(delivered);
         usage = List.copyOf(usage);
     }
 
@@ -36,7 +37,7 @@ public record ReportState(SortedMap<String, Long> delivered, List<DailyUsage> us
      */
     public record DailyUsage(long timestampMillis, SortedMap<String, Peaks> groups) {
         public DailyUsage {
-            groups = ClusterState.persistent(groups);
+            groups = TreePMap.from(groups);
         }
     }
 
