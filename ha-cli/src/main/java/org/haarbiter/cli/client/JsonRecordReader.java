@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Reads admin API records from JSON: numbers, booleans, strings, enums, records, lists and sorted maps. Jackson's data
- * binding would spend a third of hactl's startup time on dates, locales and other unused types. Not thread-safe.
+ * binding would add about 50% to the CPU time of {@code hactl status}, even with a CDS archive. Not thread-safe.
  *
  * <p>Unknown fields are skipped. A missing field is an error, because a default could hide a problem that the master
  * has. Terminal control characters are removed from strings.
