@@ -150,7 +150,9 @@ procedure Select(s: Server; keepsAll: boolean);
 begin
   for o: Server do
     log.counts[o] := o != s & log.counts[o]
-      & (keepsAll | !DROP_UNSEALED | log.catchingUp[o] | (rep[o].kind = Sealed & (rep[o].has -> rep[s].has)));
+      & (keepsAll | !DROP_UNSEALED | (log.catchingUp[o]
+          ? log.catchUp = WithoutWrite | rep[s].has
+          : rep[o].kind = Sealed & (rep[o].has -> rep[s].has)));
     log.catchingUp[o] := false;
   end;
   log.phase := Steady; log.catchUp := NoCatchUp; log.primary := s; log.minPosition := rep[s].has; log.acks := DesiredAcks();
@@ -325,6 +327,12 @@ end;
 -- The latest primary has every acknowledged write.
 invariant "NoAckedWriteLost"
   forall s: Server do (write = Acknowledged & srv[s].role = Primary & !srv[s].replaced) -> srv[s].has end;
+
+-- A replica of the latest primary has nothing that this lacks.
+invariant "ReplicasDoNotDiverge"
+  forall s: Server do
+    (log.counts[s] & Follows(s, log.primary) & srv[s].has & srv[log.primary].role = Primary) -> srv[log.primary].has
+  end;
 
 -- A replaced primary cannot collect the acks for a new write.
 invariant "AtMostOneAcknowledgingPrimary"
