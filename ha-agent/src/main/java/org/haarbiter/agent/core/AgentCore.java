@@ -2,12 +2,16 @@ package org.haarbiter.agent.core;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.SortedMap;
+import java.util.TreeMap;
 import java.util.function.Predicate;
 import org.haarbiter.agent.engine.EngineCapabilities;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.common.model.AckStatus;
+import org.haarbiter.common.model.AgentStatus;
+import org.haarbiter.common.model.CheckResults;
+import org.haarbiter.common.model.ConnectivityFailure;
 import org.haarbiter.common.model.DataValidity;
-import org.haarbiter.common.model.Eligibility;
 import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.Heartbeat;
@@ -18,10 +22,10 @@ import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.PeerLeaseRequest;
 import org.haarbiter.common.model.PeerLeaseResponse;
 import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.RoleGoal;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.TargetRole;
-import org.haarbiter.common.model.WatchdogStatus;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -71,6 +75,7 @@ public final class AgentCore {
     private boolean stopping;
     private long watchdogLeaseMillis;
     private String logTruncation = "";
+    private @Nullable String rebuildProgress;
 
     /**
      * Creates the core of a new agent.
@@ -303,6 +308,11 @@ public final class AgentCore {
         logTruncation = message;
     }
 
+    /** Sets the description of the running rebuild's progress, for operators; null for none. */
+    public void setRebuildProgress(@Nullable String progress) {
+        rebuildProgress = progress;
+    }
+
     /** The server's health, excluding the time-dependent lease (see {@link #hasLease}); null before the first probe. */
     public @Nullable ServerHealth health() {
         Observation server = lastObservation;
@@ -316,7 +326,7 @@ public final class AgentCore {
      * then be sent early.
      */
     public boolean hasUnreportedChange() {
-        MemberReport report = report();
+        MemberReport report = report(HostStatus.NONE);
         // The last switchover of a release waits for what the replicas have applied, not only received.
         boolean appliedAwaited = goal != null && goal.task() != null && isPositionAwaited();
         return lastReport.isOutdated(report, isPositionAwaited(), probes.probeStartNanos())
@@ -340,9 +350,9 @@ public final class AgentCore {
      * Returns the next heartbeat, which must be sent immediately. Periodic heartbeats go to every master, early ones at
      * least to the leader.
      */
-    public Heartbeat heartbeat(long nowNanos) {
+    public Heartbeat heartbeat(HostStatus host, long nowNanos) {
         long sequence = heartbeats.recordSent(nowNanos);
-        MemberReport report = report();
+        MemberReport report = report(host);
         lastReport.update(report, probes.probeStartNanos());
         return new Heartbeat(session, sequence, heartbeats.probedAfterSequence(), report);
     }
@@ -632,20 +642,28 @@ public final class AgentCore {
         return Math.min(stepNanos, grantor.endNanos(nowNanos));
     }
 
-    /** Builds the member report for the masters. */
-    public MemberReport report() {
+    /** The observation that the next report describes. */
+    public Observation observation() {
         Observation server = lastObservation != null ? lastObservation : failedObservation;
-        if (server == null) {
-            server = Observation.ofState(ServerState.UNKNOWN, "not probed yet", "");
-        }
+        return server != null ? server : Observation.ofState(ServerState.UNKNOWN, "not probed yet", "");
+    }
+
+    /** Builds the member report for the masters. */
+    public MemberReport report(HostStatus host) {
+        Observation server = observation();
         List<Problem> problems = new ArrayList<>(server.problems());
+        if (rebuildProgress != null) {
+            // The progress replaces the engine's own, less detailed report.
+            problems.removeIf(problem -> problem.code() == ProblemCode.REBUILD_IN_PROGRESS);
+            problems.add(0, Problem.warning(ProblemCode.REBUILD_IN_PROGRESS, rebuildProgress, ""));
+        }
         Problem failure = reconciler.failure();
         if (failure != null) {
             problems.add(failure);
         }
         problems.addAll(reconciler.drifts(clock.nanos()));
         problems.addAll(requester.rejections());
-        Eligibility eligibility = server.eligibility().withRejectsReads(reconciler.rejectsReads(server));
+        problems.addAll(host.problems());
         Goal currentGoal = goal;
         EnforcementState state = reconciler.state();
         DataValidity validity = reconciler.validity(server, currentGoal);
@@ -675,20 +693,37 @@ public final class AgentCore {
                         completeness.isComplete() && valid,
                         validity,
                         savedTransactions(),
-                        !completeness.startConfirmed()),
+                        !completeness.startConfirmed(),
+                        server.data().empty(),
+                        server.data().purged(),
+                        server.data().lostMillis(),
+                        server.data().prior()),
                 identity.electable() && valid ? server.priority() : 0,
-                grantor.peerLeaseStatus(
-                        currentGoal,
+                grantor.peerLeaseStatus(currentGoal, clock.nanos()),
+                new AgentStatus(
                         stamp,
                         stopping ? 0 : lease.desiredMillis(watchdogLeaseMillis, clock.nanos()),
-                        prober.unreachableEpoch(),
-                        clock.nanos()),
-                WatchdogStatus.NONE,
+                        prober.unreachableEpoch()),
+                host.watchdog(),
                 server.node(),
+                host.usage(),
                 reportIdentity.attributeProblems(problems),
-                eligibility.blockers().isEmpty()
-                        ? eligibility
-                        : eligibility.withBlockers(reportIdentity.attributeProblems(eligibility.blockers())));
+                checkResults(server, host),
+                host.preparation(),
+                host.virtualIps());
+    }
+
+    private CheckResults checkResults(Observation server, HostStatus host) {
+        CheckResults checks = server.checks();
+        List<Problem> blockers = new ArrayList<>(checks.blockers());
+        blockers.addAll(host.blockers());
+        SortedMap<String, ConnectivityFailure> connectivityFailures = new TreeMap<>(checks.connectivityFailures());
+        connectivityFailures.putAll(host.connectivityFailures());
+        return new CheckResults(
+                reportIdentity.attributeProblems(blockers),
+                connectivityFailures,
+                checks.config(),
+                reconciler.rejectsReads(server));
     }
 
     private String savedTransactions() {

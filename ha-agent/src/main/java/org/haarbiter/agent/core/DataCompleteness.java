@@ -174,9 +174,7 @@ final class DataCompleteness {
             complete |= current.instance().equals(completeInstance);
             startConfirmed |= current.instance().equals(completeInstance);
             // A replica that was already replicating when this agent started keeps serving reads.
-            caughtUp = before == null
-                    && current.receiving()
-                    && !current.eligibility().empty();
+            caughtUp = before == null && current.receiving() && !current.data().empty();
         }
         if (goal != null) {
             String barrier =
@@ -225,7 +223,7 @@ final class DataCompleteness {
             return;
         }
         mayHaveWritten |= goal.role() != TargetRole.REPLICA && goal.role() != TargetRole.SEALED;
-        boolean intact = current.eligibility().lostMillis() == 0 && !mayHaveWritten && !lostAtEarlierRestart;
+        boolean intact = current.data().lostMillis() == 0 && !mayHaveWritten && !lostAtEarlierRestart;
         if (intact != relayLogIntact) {
             complete = intact;
             relayLogIntact = intact;

@@ -52,10 +52,10 @@ final class LastReport {
                         != current.peerLeaseStatus().persistedEpoch()
                 || before.peerLeaseStatus().leaseGranted()
                         != current.peerLeaseStatus().leaseGranted()
-                || before.peerLeaseStatus().requestedLeaseMillis()
-                        != current.peerLeaseStatus().requestedLeaseMillis()
-                || before.peerLeaseStatus().primaryUnreachableEpoch()
-                        != current.peerLeaseStatus().primaryUnreachableEpoch()
+                || before.agentStatus().requestedLeaseMillis()
+                        != current.agentStatus().requestedLeaseMillis()
+                || before.agentStatus().primaryUnreachableEpoch()
+                        != current.agentStatus().primaryUnreachableEpoch()
                 || !Objects.equals(before.node(), current.node());
     }
 

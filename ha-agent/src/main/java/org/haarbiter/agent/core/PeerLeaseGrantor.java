@@ -2,7 +2,6 @@ package org.haarbiter.agent.core;
 
 import java.util.List;
 import java.util.function.Predicate;
-import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.PeerLeaseRequest;
 import org.haarbiter.common.model.PeerLeaseResponse;
@@ -83,21 +82,14 @@ final class PeerLeaseGrantor {
     }
 
     /** The peer lease status to report to the masters. */
-    PeerLeaseStatus peerLeaseStatus(
-            @Nullable Goal goal,
-            EpochStamp stamp,
-            long requestedLeaseMillis,
-            long primaryUnreachableEpoch,
-            long nowNanos) {
+    PeerLeaseStatus peerLeaseStatus(@Nullable Goal goal, long nowNanos) {
+
         return new PeerLeaseStatus(
                 identity.agent(),
                 goal != null && goal.role() == TargetRole.PRIMARY ? goal.peers().names() : List.of(),
                 persistedEpoch,
                 hasActiveGrant(nowNanos),
-                requestedNanos == Long.MIN_VALUE ? -1 : Math.max(0, (nowNanos - requestedNanos) / 1_000_000),
-                stamp,
-                requestedLeaseMillis,
-                primaryUnreachableEpoch);
+                requestedNanos == Long.MIN_VALUE ? -1 : Math.max(0, (nowNanos - requestedNanos) / 1_000_000));
     }
 
     /**

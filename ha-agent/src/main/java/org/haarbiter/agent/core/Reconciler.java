@@ -161,7 +161,7 @@ final class Reconciler {
 
     /** True if no readers may be sent to the server: it rejects them, or they would be disconnected. */
     boolean rejectsReads(Observation server) {
-        return server.eligibility().rejectsReads() || eviction.isActive();
+        return server.checks().rejectsReads() || eviction.isActive();
     }
 
     /** Problems for the settings that were recently changed externally. */

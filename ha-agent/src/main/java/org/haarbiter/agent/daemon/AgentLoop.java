@@ -4,9 +4,7 @@ import io.netty.util.concurrent.EventExecutor;
 import io.netty.util.concurrent.Future;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.LinkedHashMap;
-import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -21,8 +19,9 @@ import java.util.concurrent.atomic.LongAdder;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
-import java.util.function.UnaryOperator;
+import java.util.function.Supplier;
 import org.haarbiter.agent.core.AgentCore;
+import org.haarbiter.agent.core.HostStatus;
 import org.haarbiter.agent.core.PrimaryProber;
 import org.haarbiter.agent.core.ServerHealth;
 import org.haarbiter.agent.core.Step;
@@ -39,8 +38,6 @@ import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.PeerLeaseRequest;
 import org.haarbiter.common.model.PeerLeaseResponse;
 import org.haarbiter.common.model.PeerList;
-import org.haarbiter.common.model.Problem;
-import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.TargetRole;
 import org.haarbiter.common.os.DaemonThreads;
@@ -83,7 +80,7 @@ public final class AgentLoop implements AutoCloseable {
     private final LongSupplier wallClock;
     private final Masters masters;
     private final Peers peers;
-    private final UnaryOperator<MemberReport> reportEnricher;
+    private final Supplier<HostStatus> hostStatus;
     private final ConcurrentHashMap<StepCount, LongAdder> stepCounts = new ConcurrentHashMap<>();
     private final ExecutorService probeExecutor;
     private final ExecutorService commandExecutor;
@@ -169,9 +166,9 @@ public final class AgentLoop implements AutoCloseable {
     /**
      * Creates and starts the loop.
      *
-     * @param reportEnricher adds problems known only to the daemon, such as an unreachable master, to the report
+     * @param hostStatus supplies the parts of the report that only the daemon knows, such as an unreachable master
      * @param exportDirectory where errant transactions are exported before a rebuild
-     * @param eventLoop the thread that owns the core and calls {@code masters} and {@code reportEnricher}. Its queue is
+     * @param eventLoop the thread that owns the core and calls {@code masters} and {@code hostStatus}. Its queue is
      *     bounded: one probe, one command and one fence at a time, plus each server process exit
      * @param watchdog notified after each loop iteration unless a fence is stuck, in which case another process should
      *     fence
@@ -185,7 +182,7 @@ public final class AgentLoop implements AutoCloseable {
             LongSupplier wallClock,
             Masters masters,
             Peers peers,
-            UnaryOperator<MemberReport> reportEnricher,
+            Supplier<HostStatus> hostStatus,
             Path exportDirectory,
             EventExecutor eventLoop,
             WatchdogReporter watchdog,
@@ -197,7 +194,7 @@ public final class AgentLoop implements AutoCloseable {
         this.wallClock = wallClock;
         this.masters = masters;
         this.peers = peers;
-        this.reportEnricher = reportEnricher;
+        this.hostStatus = hostStatus;
         this.eventLoop = eventLoop;
         this.watchdog = watchdog;
         this.virtualIps = virtualIps;
@@ -450,29 +447,13 @@ public final class AgentLoop implements AutoCloseable {
     }
 
     private void sendHeartbeat(long now, boolean due) {
-        Heartbeat heartbeat = core.heartbeat(now);
-        MemberReport report = reportEnricher.apply(heartbeat.report());
-        if (virtualIps != null) {
-            report = virtualIps.enrich(report);
-        }
-        String progress = rebuildProgress;
-        if (progress != null) {
-            List<Problem> problems = new ArrayList<>(report.problems());
-            // The progress replaces the engine's own, less detailed report.
-            problems.removeIf(problem -> problem.code() == ProblemCode.REBUILD_IN_PROGRESS);
-            problems.add(
-                    0,
-                    Problem.warning(ProblemCode.REBUILD_IN_PROGRESS, progress, "")
-                            .withSubject(report.member()));
-            report = report.withProblems(problems);
-        }
-        latestReport = report;
-        Heartbeat enriched =
-                new Heartbeat(heartbeat.session(), heartbeat.sequence(), heartbeat.probedAfterSequence(), report);
+        core.setRebuildProgress(rebuildProgress);
+        Heartbeat heartbeat = core.heartbeat(hostStatus.get(), now);
+        latestReport = heartbeat.report();
         if (due) {
-            masters.broadcast(enriched);
+            masters.broadcast(heartbeat);
         } else {
-            masters.sendToLeader(enriched);
+            masters.sendToLeader(heartbeat);
         }
     }
 

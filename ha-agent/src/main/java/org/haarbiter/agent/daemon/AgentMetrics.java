@@ -92,7 +92,7 @@ final class AgentMetrics extends Collector {
                 "ha_agent_problems",
                 "problems and promotion blockers that the agent has detected; hactl explain CODE describes each",
                 List.of("group", "member", "code", "severity"));
-        Stream.concat(report.problems().stream(), report.eligibility().blockers().stream())
+        Stream.concat(report.problems().stream(), report.checks().blockers().stream())
                 .collect(Collectors.groupingBy(
                         problem -> List.of(
                                 report.group(),

@@ -19,9 +19,11 @@ import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.haarbiter.agent.core.AgentCore;
 import org.haarbiter.agent.core.AgentTimeouts;
+import org.haarbiter.agent.core.HostStatus;
 import org.haarbiter.agent.core.MemberIdentity;
 import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.LogTruncator;
+import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.common.join.CertificateRenewer;
 import org.haarbiter.common.model.ConnectivityFailure;
 import org.haarbiter.common.model.EpochStamp;
@@ -37,6 +39,7 @@ import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.Roster;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.TargetRole;
+import org.haarbiter.common.model.VirtualIpStatus;
 import org.haarbiter.common.model.WatchdogStatus;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.os.DaemonThreads;
@@ -86,6 +89,7 @@ public final class AgentNode implements AutoCloseable {
     private final LeaseHandoverFile leaseHandover;
     private final CompletenessFile completenessFile;
     private final AgentLoop loop;
+    private final @Nullable VirtualIpHolder virtualIps;
     private final ConnectivityChecker connectivityChecker;
     private final UsageSampler usageSampler = new UsageSampler();
     private final SourceNameWatcher sourceName = new SourceNameWatcher(this::onSourceMoved);
@@ -256,6 +260,7 @@ public final class AgentNode implements AutoCloseable {
             }
             throw e;
         }
+        this.virtualIps = virtualIps;
         this.certificateReloader = tls == null ? null : new CertificateReloader(tls);
         this.loop = new AgentLoop(
                 core,
@@ -280,7 +285,7 @@ public final class AgentNode implements AutoCloseable {
                     }
                 },
                 peers,
-                this::enrichReport,
+                this::hostStatus,
                 stateDirectory.resolve("errant-transactions"),
                 linkLoop.executor(),
                 watchdog,
@@ -340,7 +345,7 @@ public final class AgentNode implements AutoCloseable {
     private void send(List<LinkClient> receivers, Heartbeat heartbeat) {
         LinkClient.sendToAll(receivers, heartbeat);
         watchdog.reportStatus(() -> describeStatus(heartbeat.report()));
-        EpochStamp stamp = heartbeat.report().peerLeaseStatus().stamp();
+        EpochStamp stamp = heartbeat.report().agentStatus().stamp();
         // A stored epoch means that the member is adopted, which an observed member of an adopted group is not.
         if (stamp.isAfter(storedStamp) && !persistingEpoch && loop.isManaged()) {
             persistingEpoch = true;
@@ -485,21 +490,30 @@ public final class AgentNode implements AutoCloseable {
         return engine.checkConnectivity(server, timeout);
     }
 
-    private MemberReport enrichReport(MemberReport report) {
-        if (report.protocol().gtidBased()) {
-            connectivityChecker.onReplicationStatus(report.replication());
+    private HostStatus hostStatus() {
+        Observation server = core.observation();
+        if (engine.capabilities().protocol().gtidBased()) {
+            connectivityChecker.onReplicationStatus(server.replication());
         }
         WatchdogStatus protection = watchdog.status();
         core.setWatchdogLeaseMillis((long) protection.withinMillis() + heartbeatIntervalMillis);
-        return withLinkProblems(report.withWatchdog(protection)
-                .withUsage(usageSampler.usage())
-                .withPreparation(preparation.status(report.instance()))
-                .withEligibility(
-                        report.eligibility().withConnectivityFailures(connectivityChecker.connectivityFailures())));
+        List<Problem> blockers = new ArrayList<>();
+        List<Problem> problems = daemonProblems();
+        if (virtualIps != null) {
+            virtualIps.addProblems(blockers, problems);
+        }
+        return new HostStatus(
+                protection,
+                usageSampler.usage(),
+                preparation.status(server.instance()),
+                virtualIps == null ? VirtualIpStatus.NONE : virtualIps.status(),
+                connectivityChecker.connectivityFailures(),
+                blockers,
+                problems);
     }
 
-    private MemberReport withLinkProblems(MemberReport report) {
-        List<Problem> problems = new ArrayList<>(report.problems());
+    private List<Problem> daemonProblems() {
+        List<Problem> problems = new ArrayList<>();
         Problem stateProblem = epochProblem != null ? epochProblem : stateProbe.problem();
         if (stateProblem != null) {
             problems.add(stateProblem);
@@ -532,9 +546,7 @@ public final class AgentNode implements AutoCloseable {
                                 + " Otherwise start that master, and check the network path to it."));
             }
         }
-        return problems.size() == report.problems().size()
-                ? report
-                : report.withProblems(report.identity().attributeProblems(problems));
+        return problems;
     }
 
     /** The peer listener's connection limits and rejection counts. */

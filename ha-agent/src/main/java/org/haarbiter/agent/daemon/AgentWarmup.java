@@ -8,16 +8,16 @@ import java.util.TreeMap;
 import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.agent.core.AgentCore;
 import org.haarbiter.agent.core.AgentTimeouts;
+import org.haarbiter.agent.core.HostStatus;
 import org.haarbiter.agent.core.MemberIdentity;
 import org.haarbiter.agent.core.Step;
 import org.haarbiter.agent.engine.EngineCapabilities;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.common.model.AckStatus;
+import org.haarbiter.common.model.CheckResults;
 import org.haarbiter.common.model.ConfigSnapshot;
-import org.haarbiter.common.model.Eligibility;
 import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.Goal;
-import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.common.model.HeartbeatResponse;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Peer;
@@ -31,6 +31,8 @@ import org.haarbiter.common.model.RoleGoal;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ServerStatus;
 import org.haarbiter.common.model.TargetRole;
+import org.haarbiter.common.model.VirtualIpStatus;
+import org.haarbiter.common.model.WatchdogStatus;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.os.Niceness;
@@ -151,15 +153,15 @@ final class AgentWarmup {
             }
         }
         if (core.hasUnreportedChange() || step == null) {
-            Heartbeat heartbeat = core.heartbeat(tick());
-            sequence = link.transfer(new Heartbeat(
-                            heartbeat.session(),
-                            heartbeat.sequence(),
-                            heartbeat.probedAfterSequence(),
-                            heartbeat
-                                    .report()
-                                    .withUsage(List.of(new ResourceUsage(ResourceUsage.Resource.DISK, 1, 2)))))
-                    .sequence();
+            HostStatus host = new HostStatus(
+                    WatchdogStatus.NONE,
+                    List.of(new ResourceUsage(ResourceUsage.Resource.DISK, 1, 2)),
+                    null,
+                    VirtualIpStatus.NONE,
+                    new TreeMap<>(),
+                    List.of(),
+                    List.of());
+            sequence = link.transfer(core.heartbeat(host, tick())).sequence();
         }
     }
 
@@ -179,7 +181,7 @@ final class AgentWarmup {
                                 ReplicaConnections.of(2, List.of(replica, replica))),
                         true,
                         List.of(Problem.warning(ProblemCode.REPLICATION_ERROR, "A warm-up.", "")))
-                .withEligibility(Eligibility.UNKNOWN.withConfig(new ConfigSnapshot(NAME, values, values)));
+                .withChecks(CheckResults.of(List.of(), new ConfigSnapshot(NAME, values, values)));
     }
 
     private long tick() {

@@ -186,7 +186,7 @@ final class PreflightCheck {
                             + (observation.detail().isEmpty() ? "" : ": " + observation.detail()) + ".",
                     "Start the server, or fix the cause."));
         }
-        problems.addAll(observation.eligibility().blockers());
+        problems.addAll(observation.checks().blockers());
         problems.addAll(observation.problems());
         return new Result(
                 "server" + (observation.version().isEmpty() ? "" : ", version " + observation.version())

@@ -14,7 +14,6 @@ import org.haarbiter.agent.process.AddressAnnouncer;
 import org.haarbiter.agent.process.ConnectionReset;
 import org.haarbiter.agent.process.VirtualIp;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.VirtualIpStatus;
@@ -145,22 +144,19 @@ final class VirtualIpHolder {
         }
     }
 
-    /** Adds the addresses and their problems to the report. A member that could not serve their clients is not promoted. */
-    MemberReport enrich(MemberReport report) {
-        MemberReport enriched = report.withVirtualIps(new VirtualIpStatus(names, held));
+    VirtualIpStatus status() {
+        return new VirtualIpStatus(names, held);
+    }
+
+    /** Adds the problem of the addresses, if any. A member that could not serve their clients is not promoted. */
+    void addProblems(List<Problem> blockers, List<Problem> problems) {
         Problem lasting = blocker;
         Problem latest = failure;
         if (lasting != null) {
-            return enriched.withEligibility(report.eligibility()
-                    .withBlockers(append(report, report.eligibility().blockers(), lasting)));
+            blockers.add(lasting);
+        } else if (latest != null) {
+            problems.add(latest);
         }
-        return latest == null ? enriched : enriched.withProblems(append(report, report.problems(), latest));
-    }
-
-    private static List<Problem> append(MemberReport report, List<Problem> problems, Problem problem) {
-        List<Problem> all = new ArrayList<>(problems);
-        all.add(problem.withSubject(report.member()));
-        return all;
     }
 
     private void run() {

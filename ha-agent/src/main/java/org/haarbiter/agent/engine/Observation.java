@@ -3,9 +3,9 @@ package org.haarbiter.agent.engine;
 import java.util.ArrayList;
 import java.util.List;
 import org.haarbiter.common.model.AckStatus;
+import org.haarbiter.common.model.CheckResults;
 import org.haarbiter.common.model.ClusterNode;
 import org.haarbiter.common.model.DataValidity;
-import org.haarbiter.common.model.Eligibility;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
@@ -23,11 +23,10 @@ import org.jspecify.annotations.Nullable;
  * @param replication the server's source and positions
  * @param ackStatus the acks that the server's commits wait for
  * @param sendsAcks true if the server acknowledges what it receives, or would do so as a replica
- * @param validity whether the positions describe the data. From the start of a {@link Engine#rebuild} until it succeeds they do not
+ * @param data what the engine knows about the server's data
  * @param priority the priority in the server's own settings; 0 if they forbid its promotion
  * @param node the local node if the member is an Elasticsearch cluster; null if the member is a single server
- * @param eligibility the server's eligibility for promotion as far as the engine knows; the agent adds the connectivity
- *     failures
+ * @param checks the results of the engine's checks; the agent adds the connectivity failures
  * @param fullResponse true if the server itself reported its positions in this probe. Otherwise the other fields hold
  *     the last known values of the same instance
  * @param dropsUnappliedOnRestart true if the server is configured to discard received but unapplied changes at each
@@ -41,10 +40,10 @@ public record Observation(
         AckStatus ackStatus,
         boolean sendsAcks,
         List<Problem> problems,
-        DataValidity validity,
+        ObservedData data,
         int priority,
         @Nullable ClusterNode node,
-        Eligibility eligibility,
+        CheckResults checks,
         boolean fullResponse,
         boolean dropsUnappliedOnRestart,
         long ageNanos)
@@ -76,10 +75,10 @@ public record Observation(
                 ackStatus,
                 sendsAcks,
                 problems,
-                DataValidity.VALID,
+                ObservedData.VALID,
                 DEFAULT_PRIORITY,
                 null,
-                Eligibility.UNKNOWN,
+                CheckResults.NONE,
                 server.state() == ServerState.RUNNING,
                 false,
                 0);
@@ -95,9 +94,13 @@ public record Observation(
         return with(server, replication, fullResponse, nanos);
     }
 
+    public DataValidity validity() {
+        return data.validity();
+    }
+
     /** True if the positions describe the data. */
     public boolean hasValidData() {
-        return validity == DataValidity.VALID;
+        return validity() == DataValidity.VALID;
     }
 
     /** True if the server responded. Otherwise the fields repeat an older response and reflect no later change. */
@@ -145,10 +148,10 @@ public record Observation(
                 acks,
                 sendsAcks,
                 problems,
-                validity,
+                data,
                 priority,
                 node,
-                eligibility,
+                checks,
                 fullResponse,
                 dropsUnappliedOnRestart,
                 ageNanos);
@@ -166,43 +169,38 @@ public record Observation(
                 ackStatus,
                 sendsAcks,
                 problems,
-                validity,
+                data,
                 priority,
                 node,
-                eligibility,
+                checks,
                 full,
                 dropsUnappliedOnRestart,
                 newAgeNanos);
     }
 
-    /** Returns a copy with the given eligibility. */
-    public Observation withEligibility(Eligibility newEligibility) {
-        return copyWith(priority, newEligibility, dropsUnappliedOnRestart);
+    /** Returns a copy with the given check results. */
+    public Observation withChecks(CheckResults newChecks) {
+        return copyWith(priority, newChecks);
     }
 
     /** Returns a copy with the given priority. */
     public Observation withPriority(int newPriority) {
-        return copyWith(newPriority, eligibility, dropsUnappliedOnRestart);
+        return copyWith(newPriority, checks);
     }
 
-    /** Returns a copy with the given {@code dropsUnappliedOnRestart}. */
-    public Observation withDropsUnappliedOnRestart(boolean drops) {
-        return copyWith(priority, eligibility, drops);
-    }
-
-    private Observation copyWith(int newPriority, Eligibility newEligibility, boolean drops) {
+    private Observation copyWith(int newPriority, CheckResults newChecks) {
         return new Observation(
                 server,
                 replication,
                 ackStatus,
                 sendsAcks,
                 problems,
-                validity,
+                data,
                 newPriority,
                 node,
-                newEligibility,
+                newChecks,
                 fullResponse,
-                drops,
+                dropsUnappliedOnRestart,
                 ageNanos);
     }
 
@@ -221,10 +219,10 @@ public record Observation(
                 ackStatus,
                 sendsAcks,
                 all,
-                newValidity,
+                data.withValidity(newValidity),
                 priority,
                 node,
-                eligibility,
+                checks,
                 fullResponse,
                 dropsUnappliedOnRestart,
                 ageNanos);
@@ -234,7 +232,7 @@ public record Observation(
     public static Observation ofUnsupportedVersion(ServerStatus server, String reason) {
         Problem blocker = Problem.critical(ProblemCode.SERVER_MODE_UNSUPPORTED, reason, "");
         return new Observation(server, ReplicationStatus.UNKNOWN, AckStatus.UNKNOWN, false, List.of())
-                .withEligibility(Eligibility.UNKNOWN.withBlockers(List.of(blocker)))
+                .withChecks(CheckResults.NONE.withBlockers(List.of(blocker)))
                 .withFullResponse(true);
     }
 }

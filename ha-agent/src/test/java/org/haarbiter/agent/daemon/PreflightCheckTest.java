@@ -8,7 +8,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.common.model.AckStatus;
-import org.haarbiter.common.model.Eligibility;
+import org.haarbiter.common.model.CheckResults;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ReplicationStatus;
@@ -47,7 +47,7 @@ class PreflightCheckTest {
                 AckStatus.UNKNOWN,
                 false,
                 List.of(INFO));
-        Observation late = early.withEligibility(Eligibility.UNKNOWN.withBlockers(List.of(WARNING)));
+        Observation late = early.withChecks(CheckResults.NONE.withBlockers(List.of(WARNING)));
         AtomicInteger probes = new AtomicInteger();
         Engine engine = (Engine) Proxy.newProxyInstance(
                 Engine.class.getClassLoader(),

@@ -6,8 +6,8 @@ import java.util.ArrayList;
 import java.util.List;
 import org.haarbiter.agent.engine.LogTruncator;
 import org.haarbiter.common.model.AckStatus;
-import org.haarbiter.common.model.DataValidity;
-import org.haarbiter.common.model.Eligibility;
+import org.haarbiter.common.model.AgentStatus;
+import org.haarbiter.common.model.CheckResults;
 import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.HostPort;
@@ -19,6 +19,7 @@ import org.haarbiter.common.model.RoleGoal;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ServerStatus;
 import org.haarbiter.common.model.TargetRole;
+import org.haarbiter.common.model.VirtualIpStatus;
 import org.haarbiter.common.model.WatchdogStatus;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.jspecify.annotations.Nullable;
@@ -86,13 +87,17 @@ class StartHookHandlerTest {
                 new ReplicationStatus(null, false, false, "", "", -1, -1),
                 new MemberReport.Epochs(3, 3, 3, 3, 3),
                 new AckStatus(-1, 0, -1),
-                new MemberReport.DataStatus(true, DataValidity.VALID, "", false),
+                MemberReport.DataStatus.COMPLETE,
                 100,
                 PeerLeaseStatus.NONE,
+                new AgentStatus(EpochStamp.NONE, 0, 0),
                 WatchdogStatus.NONE,
                 null,
                 List.of(),
-                Eligibility.UNKNOWN);
+                List.of(),
+                CheckResults.NONE,
+                null,
+                VirtualIpStatus.NONE);
         for (int i = 0; i < 2; i++) {
             handler.onGoal(goal);
             handler.onHeartbeat(report, goal, connected);

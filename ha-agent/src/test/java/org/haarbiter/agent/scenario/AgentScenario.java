@@ -8,6 +8,7 @@ import java.util.Objects;
 import java.util.stream.Collectors;
 import org.haarbiter.agent.core.AgentCore;
 import org.haarbiter.agent.core.AgentTimeouts;
+import org.haarbiter.agent.core.HostStatus;
 import org.haarbiter.agent.core.MemberIdentity;
 import org.haarbiter.agent.core.Step;
 import org.haarbiter.agent.daemon.HealthChecks;
@@ -114,7 +115,7 @@ final class AgentScenario {
             }
             case "position" -> {
                 line.requireAtMost(0);
-                MemberReport report = agent.report();
+                MemberReport report = agent.report(HostStatus.NONE);
                 print("reports received " + report.received() + ", required acks " + report.requiredAcks());
             }
             case "failed" -> {
@@ -268,7 +269,7 @@ final class AgentScenario {
     }
 
     private void sendHeartbeat(AgentCore agent) {
-        Heartbeat heartbeat = agent.heartbeat(nowNanos);
+        Heartbeat heartbeat = agent.heartbeat(HostStatus.NONE, nowNanos);
         sequence = heartbeat.sequence();
         MemberReport report = heartbeat.report();
         print("heartbeat " + sequence + ": " + report.state().name().toLowerCase(Locale.ROOT)
@@ -371,7 +372,11 @@ final class AgentScenario {
         Goal goal = new Goal(term, epoch, target, "the leader's goal");
         if (restart) {
             goal = goal.withTask(new PreparationTask(
-                    1, Purpose.RELEASE, Action.RESTART, 0, agent.report().instance()));
+                    1,
+                    Purpose.RELEASE,
+                    Action.RESTART,
+                    0,
+                    agent.report(HostStatus.NONE).instance()));
         }
         agent.onResponse(
                 new HeartbeatResponse(toSession, toSequence, released ? Goal.ofRelease(term, epoch, null) : goal),

@@ -1,14 +1,15 @@
 package org.haarbiter.agent.scenario;
 
-import java.util.Collections;
 import java.util.List;
 import java.util.TreeMap;
 import org.haarbiter.agent.engine.Observation;
+import org.haarbiter.agent.engine.ObservedData;
 import org.haarbiter.common.model.AckStatus;
+import org.haarbiter.common.model.CheckResults;
 import org.haarbiter.common.model.ClusterNode;
 import org.haarbiter.common.model.DataValidity;
-import org.haarbiter.common.model.Eligibility;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.PriorPosition;
 import org.haarbiter.common.model.ReplicationStatus;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ServerStatus;
@@ -118,11 +119,15 @@ final class ScenarioServer {
                 new AckStatus(syncReplicas, requiredAcks, -1),
                 sendsAcks,
                 List.of(),
-                rebuilding ? DataValidity.REBUILD_INTERRUPTED : DataValidity.VALID,
+                new ObservedData(
+                        rebuilding ? DataValidity.REBUILD_INTERRUPTED : DataValidity.VALID,
+                        false,
+                        "",
+                        lostMillis,
+                        PriorPosition.NONE),
                 Observation.DEFAULT_PRIORITY,
                 node,
-                new Eligibility(List.of(), Collections.emptySortedMap(), "", lostMillis, false)
-                        .withRejectsReads(rejectsReads),
+                CheckResults.NONE.withRejectsReads(rejectsReads),
                 fullResponse && (state == ServerState.RUNNING || state == ServerState.REJECTING),
                 dropsUnappliedOnRestart,
                 0);

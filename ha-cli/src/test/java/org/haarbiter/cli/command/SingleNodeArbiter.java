@@ -36,8 +36,8 @@ import org.haarbiter.common.api.StatusView;
 import org.haarbiter.common.api.TransitionView;
 import org.haarbiter.common.api.WhyView;
 import org.haarbiter.common.model.AckStatus;
-import org.haarbiter.common.model.DataValidity;
-import org.haarbiter.common.model.Eligibility;
+import org.haarbiter.common.model.AgentStatus;
+import org.haarbiter.common.model.CheckResults;
 import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.Heartbeat;
@@ -49,6 +49,7 @@ import org.haarbiter.common.model.ReplicationStatus;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ServerStatus;
 import org.haarbiter.common.model.TargetRole;
+import org.haarbiter.common.model.VirtualIpStatus;
 import org.haarbiter.common.model.WatchdogStatus;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.tls.TlsContext;
@@ -183,21 +184,17 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
                                     replicating ? 10 : -1),
                             new MemberReport.Epochs(term, 0, sealedEpoch, fencedEpoch, writableEpoch),
                             new AckStatus(writable ? replicas : 0, requiredAcks, 0),
-                            new MemberReport.DataStatus(true, DataValidity.VALID, "", false),
+                            MemberReport.DataStatus.COMPLETE,
                             100,
-                            new PeerLeaseStatus(
-                                    new HostPort("127.0.0.1", 7401),
-                                    peerNames,
-                                    epoch,
-                                    false,
-                                    -1,
-                                    EpochStamp.NONE,
-                                    0,
-                                    0),
+                            new PeerLeaseStatus(new HostPort("127.0.0.1", 7401), peerNames, epoch, false, -1),
+                            new AgentStatus(EpochStamp.NONE, 0, 0),
                             watchdog,
                             null,
+                            List.of(),
                             problems,
-                            Eligibility.UNKNOWN));
+                            CheckResults.NONE,
+                            null,
+                            VirtualIpStatus.NONE));
         }
     }
 

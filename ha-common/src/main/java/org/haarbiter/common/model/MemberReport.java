@@ -19,13 +19,14 @@ import org.jspecify.annotations.Nullable;
  * @param priority the promotion order among equally advanced members, lowest first; usually 100. 0 if the settings
  *     forbid automatic promotion
  * @param peerLeaseStatus the state of the group's peer leases
+ * @param agentStatus the state of the agent itself
  * @param watchdog what the service manager does if the agent exits or hangs
  * @param node the agent's local node if the member is a cluster; null for a single server. For a cluster, the other
  *     components describe the cluster as seen by this node; only {@code instance} and a {@code state} of dead, hung or
  *     starting refer to the node itself
  * @param usage the peak usage of each resource in the last few minutes; unknown resources are omitted
- * @param problems the problems that the agent has detected, other than the promotion blockers in {@code eligibility}
- * @param eligibility the server's eligibility for promotion
+ * @param problems the problems that the agent has detected, other than the promotion blockers in {@code checks}
+ * @param checks the results of the agent's checks of the server
  * @param preparation the result of the goal's task; null if there is no task, or it is still running
  * @param virtualIps the virtual IP addresses in the agent's settings
  */
@@ -38,11 +39,12 @@ public record MemberReport(
         DataStatus data,
         int priority,
         PeerLeaseStatus peerLeaseStatus,
+        AgentStatus agentStatus,
         WatchdogStatus watchdog,
         @Nullable ClusterNode node,
         List<ResourceUsage> usage,
         List<Problem> problems,
-        Eligibility eligibility,
+        CheckResults checks,
         @Nullable PreparationStatus preparation,
         VirtualIpStatus virtualIps)
         implements ServerFacts {
@@ -53,38 +55,6 @@ public record MemberReport(
     public MemberReport {
         usage = List.copyOf(usage);
         problems = List.copyOf(problems);
-    }
-
-    /** Creates a report without resource usage, the result of a task, or virtual IP addresses. */
-    public MemberReport(
-            Identity identity,
-            ServerStatus server,
-            ReplicationStatus replication,
-            Epochs epochs,
-            AckStatus ackStatus,
-            DataStatus data,
-            int priority,
-            PeerLeaseStatus peerLeaseStatus,
-            WatchdogStatus watchdog,
-            @Nullable ClusterNode node,
-            List<Problem> problems,
-            Eligibility eligibility) {
-        this(
-                identity,
-                server,
-                replication,
-                epochs,
-                ackStatus,
-                data,
-                priority,
-                peerLeaseStatus,
-                watchdog,
-                node,
-                List.of(),
-                problems,
-                eligibility,
-                null,
-                VirtualIpStatus.NONE);
     }
 
     /**
@@ -143,9 +113,26 @@ public record MemberReport(
      * @param unconfirmedStart true if this server process has neither caught up with a primary nor been promoted, so it
      *     may have started from a restored backup. The agent cannot detect that, because its own state may be part of
      *     the backup
+     * @param empty true if the server has no data
+     * @param purged the history that the server can no longer send to a replica, in the engine's format; empty if none or
+     *     unknown
+     * @param lostMillis the longest span of writes that the server may have lost in its last restart, in ms; 0 for none, -1
+     *     if unknown
+     * @param prior the position before the server's last restart, until the server has replicated or accepted writes again
      */
     public record DataStatus(
-            boolean historyComplete, DataValidity validity, String errantTransactions, boolean unconfirmedStart) {}
+            boolean historyComplete,
+            DataValidity validity,
+            String errantTransactions,
+            boolean unconfirmedStart,
+            boolean empty,
+            String purged,
+            long lostMillis,
+            PriorPosition prior) {
+        /** Valid data with a complete history, about which nothing else is known. */
+        public static final DataStatus COMPLETE =
+                new DataStatus(true, DataValidity.VALID, "", false, false, "", -1, PriorPosition.NONE);
+    }
 
     public String group() {
         return identity.group();
@@ -236,13 +223,14 @@ public record MemberReport(
                 && Objects.equals(data, other.data)
                 && priority == other.priority
                 && peerLeaseStatus.equalsIgnoringProgress(other.peerLeaseStatus)
+                && Objects.equals(agentStatus, other.agentStatus)
                 && Objects.equals(watchdog, other.watchdog)
                 && Objects.equals(virtualIps, other.virtualIps)
                 && Objects.equals(node, other.node)
                 && usage.equals(other.usage)
                 && Objects.equals(preparation, other.preparation)
                 && Objects.equals(problems, other.problems)
-                && Objects.equals(eligibility, other.eligibility);
+                && Objects.equals(checks, other.checks);
     }
 
     /**
@@ -266,53 +254,14 @@ public record MemberReport(
                 data,
                 priority,
                 peerLeaseStatus.withLastRequest(lastLeaseRequestMillis),
+                agentStatus,
                 watchdog,
                 node,
                 usage,
                 problems,
-                eligibility,
+                checks,
                 preparation,
                 virtualIps);
-    }
-
-    /** A copy with this result of a task. */
-    public MemberReport withPreparation(@Nullable PreparationStatus status) {
-        return new MemberReport(
-                identity,
-                server,
-                replication,
-                epochs,
-                ackStatus,
-                data,
-                priority,
-                peerLeaseStatus,
-                watchdog,
-                node,
-                usage,
-                problems,
-                eligibility,
-                status,
-                virtualIps);
-    }
-
-    /** A copy with these virtual IP addresses. */
-    public MemberReport withVirtualIps(VirtualIpStatus status) {
-        return new MemberReport(
-                identity,
-                server,
-                replication,
-                epochs,
-                ackStatus,
-                data,
-                priority,
-                peerLeaseStatus,
-                watchdog,
-                node,
-                usage,
-                problems,
-                eligibility,
-                preparation,
-                status);
     }
 
     /** True if the server's replication source is this address. A host name matches only while a {@link #preparation} is reported. */
@@ -321,41 +270,6 @@ public record MemberReport(
                 || (source() != null
                         && preparation != null
                         && preparation.sourceAddresses().contains(address));
-    }
-
-    /** A copy with this resource usage. */
-    public MemberReport withUsage(List<ResourceUsage> newUsage) {
-        return new MemberReport(
-                identity,
-                server,
-                replication,
-                epochs,
-                ackStatus,
-                data,
-                priority,
-                peerLeaseStatus,
-                watchdog,
-                node,
-                newUsage,
-                problems,
-                eligibility,
-                preparation,
-                virtualIps);
-    }
-
-    /** A copy with other problems. */
-    public MemberReport withProblems(List<Problem> newProblems) {
-        return with(watchdog, newProblems, eligibility);
-    }
-
-    /** A copy with this eligibility. */
-    public MemberReport withEligibility(Eligibility newEligibility) {
-        return with(watchdog, problems, newEligibility);
-    }
-
-    /** A copy with this watchdog status. */
-    public MemberReport withWatchdog(WatchdogStatus newWatchdog) {
-        return with(newWatchdog, problems, eligibility);
     }
 
     /**
@@ -383,30 +297,12 @@ public record MemberReport(
                 data,
                 priority,
                 peerLeaseStatus,
+                agentStatus,
                 watchdog,
                 node.without(nonServingNodes),
                 usage,
                 newProblems,
-                eligibility,
-                preparation,
-                virtualIps);
-    }
-
-    private MemberReport with(WatchdogStatus newWatchdog, List<Problem> newProblems, Eligibility newEligibility) {
-        return new MemberReport(
-                identity,
-                server,
-                replication,
-                epochs,
-                ackStatus,
-                data,
-                priority,
-                peerLeaseStatus,
-                newWatchdog,
-                node,
-                usage,
-                newProblems,
-                newEligibility,
+                checks,
                 preparation,
                 virtualIps);
     }

@@ -5,8 +5,7 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An agent's report on leases, and on its links to the group's other agents. These grant each other peer leases while no
- * master is reachable.
+ * An agent's report on the leases that a group's agents grant each other while no master is reachable.
  *
  * @param agent the agent's address for peer connections; null if it accepts none
  * @param peerNames for a primary, the names in the latest peer list that its agent has accepted. It stays writable only
@@ -15,23 +14,15 @@ import org.jspecify.annotations.Nullable;
  *     after a crash
  * @param leaseGranted true if a lease that the agent granted, or may have granted before a restart, may still be valid
  * @param lastRequestMillis the time since the last lease request from the primary's agent, in ms; -1 for never
- * @param stamp the stamp of the latest goal that this agent has accepted or an earlier agent process has persisted
- * @param requestedLeaseMillis the shortest lease that the agent could safely work with now, in ms; 0 for the full lease
- * @param primaryUnreachableEpoch the epoch whose primary's host responds to none of this replica's probes; 0 if it
- *     responds or is not probed
  */
 public record PeerLeaseStatus(
         @Nullable HostPort agent,
         List<String> peerNames,
         long persistedEpoch,
         boolean leaseGranted,
-        long lastRequestMillis,
-        EpochStamp stamp,
-        long requestedLeaseMillis,
-        long primaryUnreachableEpoch) {
+        long lastRequestMillis) {
     /** The report of an agent that neither grants nor requests peer leases. */
-    public static final PeerLeaseStatus NONE =
-            new PeerLeaseStatus(null, List.of(), 0, false, -1, EpochStamp.NONE, 0, 0);
+    public static final PeerLeaseStatus NONE = new PeerLeaseStatus(null, List.of(), 0, false, -1);
 
     public PeerLeaseStatus {
         peerNames = List.copyOf(peerNames);
@@ -45,14 +36,6 @@ public record PeerLeaseStatus(
     PeerLeaseStatus withLastRequest(long millis) {
         return millis == lastRequestMillis
                 ? this
-                : new PeerLeaseStatus(
-                        agent,
-                        peerNames,
-                        persistedEpoch,
-                        leaseGranted,
-                        millis,
-                        stamp,
-                        requestedLeaseMillis,
-                        primaryUnreachableEpoch);
+                : new PeerLeaseStatus(agent, peerNames, persistedEpoch, leaseGranted, millis);
     }
 }

@@ -8,11 +8,12 @@ import java.util.TreeMap;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.haarbiter.common.model.AckStatus;
+import org.haarbiter.common.model.AgentStatus;
+import org.haarbiter.common.model.CheckResults;
 import org.haarbiter.common.model.ClusterNode;
 import org.haarbiter.common.model.ConfigSnapshot;
 import org.haarbiter.common.model.ConnectivityFailure;
 import org.haarbiter.common.model.DataValidity;
-import org.haarbiter.common.model.Eligibility;
 import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.Heartbeat;
@@ -205,14 +206,22 @@ public final class MessageDecoder {
                                 ? DataValidity.VALID
                                 : constant("report.data_validity", DataValidity.values(), message.getDataValidity()),
                         bounded("report.errant_transactions", message.getErrantTransactions(), WireLimits.MAX_TEXT),
-                        message.getUnconfirmedStart()),
+                        message.getUnconfirmedStart(),
+                        message.getEmpty(),
+                        position("report.purged", kind, message.getPurged()),
+                        nonNegative("report.lost_millis_plus_one", message.getLostMillisPlusOne()) - 1,
+                        new PriorPosition(
+                                position("report.prior_position", kind, message.getPriorPosition()),
+                                nonNegative("report.prior_slack", message.getPriorSlack()),
+                                message.getPriorRolledBack())),
                 (int) nonNegative("report.priority", message.getPriority()),
                 peerLeaseStatus(message.getPeerLeaseStatus()),
+                agentStatus(message.getAgentStatus()),
                 watchdog(message.getWatchdog()),
                 message.hasNode() ? node(kind, message.getNode()) : null,
                 usage(message.getUsageList()),
                 identity.attributeProblems(problems("report.problems", message.getProblemsList())),
-                eligibility(identity, message.getEligibility()),
+                checks(identity, message.getChecks()),
                 message.hasPreparation() ? preparation(message.getPreparation()) : null,
                 virtualIps(message));
     }
@@ -293,38 +302,31 @@ public final class MessageDecoder {
         return usage;
     }
 
-    private Eligibility eligibility(MemberReport.Identity identity, EligibilityMessage message) throws WireException {
-        checkPeerCount("report.eligibility.connectivity_failures", message.getConnectivityFailuresCount());
+    private CheckResults checks(MemberReport.Identity identity, CheckResultsMessage message) throws WireException {
+        checkPeerCount("report.checks.connectivity_failures", message.getConnectivityFailuresCount());
         TreeMap<String, ConnectivityFailure> connectivityFailures = new TreeMap<>();
         for (ConnectivityFailureMessage entry : message.getConnectivityFailuresList()) {
             connectivityFailures.put(
-                    name("report.eligibility.connectivity_failures.member", entry.getMember()),
+                    name("report.checks.connectivity_failures.member", entry.getMember()),
                     new ConnectivityFailure(
                             bounded(
-                                    "report.eligibility.connectivity_failures.reason",
+                                    "report.checks.connectivity_failures.reason",
                                     entry.getReason(),
                                     WireLimits.MAX_TEXT),
                             entry.getRejected()));
         }
-        return new Eligibility(
-                identity.attributeProblems(problems("report.eligibility.blockers", message.getBlockersList())),
+        return new CheckResults(
+                identity.attributeProblems(problems("report.checks.blockers", message.getBlockersList())),
                 connectivityFailures,
-                position("report.eligibility.purged", identity.protocol(), message.getPurged()),
-                nonNegative("report.eligibility.lost_millis_plus_one", message.getLostMillisPlusOne()) - 1,
-                message.getEmpty(),
-                message.getRejectsReads(),
                 message.hasConfig() ? config(message.getConfig()) : ConfigSnapshot.UNKNOWN,
-                new PriorPosition(
-                        position("report.eligibility.prior_position", identity.protocol(), message.getPriorPosition()),
-                        nonNegative("report.eligibility.prior_slack", message.getPriorSlack()),
-                        message.getPriorRolledBack()));
+                message.getRejectsReads());
     }
 
     private static ConfigSnapshot config(ConfigSnapshotMessage message) throws WireException {
         return new ConfigSnapshot(
-                bounded("report.eligibility.config.kind", message.getKind(), WireLimits.MAX_NAME),
-                texts("report.eligibility.config.accounts", message.getAccountsList()),
-                texts("report.eligibility.config.settings", message.getSettingsList()));
+                bounded("report.checks.config.kind", message.getKind(), WireLimits.MAX_NAME),
+                texts("report.checks.config.accounts", message.getAccountsList()),
+                texts("report.checks.config.settings", message.getSettingsList()));
     }
 
     private static TreeMap<String, String> texts(String field, List<NamedTextMessage> texts) throws WireException {
@@ -426,11 +428,14 @@ public final class MessageDecoder {
                 list,
                 nonNegative("report.peer_lease_status.persisted_epoch", message.getPersistedEpoch()),
                 message.getLeaseGranted(),
-                nonNegativeOrUnknown("report.peer_lease_status.last_request_millis", message.getLastRequestMillis()),
-                stamp("report.peer_lease_status.stamp", message.getStamp()),
-                nonNegative("report.peer_lease_status.requested_lease_millis", message.getRequestedLeaseMillis()),
-                nonNegative(
-                        "report.peer_lease_status.primary_unreachable_epoch", message.getPrimaryUnreachableEpoch()));
+                nonNegativeOrUnknown("report.peer_lease_status.last_request_millis", message.getLastRequestMillis()));
+    }
+
+    private static AgentStatus agentStatus(AgentStatusMessage message) throws WireException {
+        return new AgentStatus(
+                stamp("report.agent_status.stamp", message.getStamp()),
+                nonNegative("report.agent_status.requested_lease_millis", message.getRequestedLeaseMillis()),
+                nonNegative("report.agent_status.primary_unreachable_epoch", message.getPrimaryUnreachableEpoch()));
     }
 
     private static EpochStamp stamp(String field, EpochStampMessage message) throws WireException {

@@ -2,10 +2,11 @@ package org.haarbiter.common.protocol;
 
 import java.util.List;
 import java.util.function.Consumer;
+import org.haarbiter.common.model.AgentStatus;
+import org.haarbiter.common.model.CheckResults;
 import org.haarbiter.common.model.ClusterNode;
 import org.haarbiter.common.model.ConfigSnapshot;
 import org.haarbiter.common.model.DataValidity;
-import org.haarbiter.common.model.Eligibility;
 import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.Heartbeat;
@@ -164,15 +165,20 @@ public final class MessageEncoder {
                 .addAllPeerNames(peerLeaseStatus.peerNames())
                 .setPersistedEpoch(peerLeaseStatus.persistedEpoch())
                 .setLeaseGranted(peerLeaseStatus.leaseGranted())
-                .setLastRequestMillis(peerLeaseStatus.lastRequestMillis())
-                .setStamp(encode(peerLeaseStatus.stamp()))
-                .setRequestedLeaseMillis(peerLeaseStatus.requestedLeaseMillis())
-                .setPrimaryUnreachableEpoch(peerLeaseStatus.primaryUnreachableEpoch());
+                .setLastRequestMillis(peerLeaseStatus.lastRequestMillis());
         HostPort agent = peerLeaseStatus.agent();
         if (agent != null) {
             message.setAgent(encode(agent));
         }
         return message.build();
+    }
+
+    private static AgentStatusMessage encode(AgentStatus status) {
+        return AgentStatusMessage.newBuilder()
+                .setStamp(encode(status.stamp()))
+                .setRequestedLeaseMillis(status.requestedLeaseMillis())
+                .setPrimaryUnreachableEpoch(status.primaryUnreachableEpoch())
+                .build();
     }
 
     private static EpochStampMessage encode(EpochStamp stamp) {
@@ -234,7 +240,14 @@ public final class MessageEncoder {
                 .setHistoryComplete(report.data().historyComplete())
                 .setPriority(report.priority())
                 .setPeerLeaseStatus(encode(report.peerLeaseStatus()))
+                .setAgentStatus(encode(report.agentStatus()))
                 .setUnconfirmedStart(report.data().unconfirmedStart())
+                .setEmpty(report.data().empty())
+                .setPurged(report.data().purged())
+                .setLostMillisPlusOne(report.data().lostMillis() + 1)
+                .setPriorPosition(report.data().prior().position())
+                .setPriorSlack(report.data().prior().slack())
+                .setPriorRolledBack(report.data().prior().rolledBack())
                 .setDataValidity(
                         report.data().validity() == DataValidity.VALID
                                 ? ""
@@ -243,7 +256,7 @@ public final class MessageEncoder {
                 .setWatchdog(encode(report.watchdog()))
                 .addAllVirtualIps(report.virtualIps().addresses())
                 .setVirtualIpsHeld(report.virtualIps().held())
-                .setEligibility(encode(report.eligibility()));
+                .setChecks(encode(report.checks()));
         if (report.ackStatus().replicas().known()) {
             message.setReplicas(encode(report.ackStatus().replicas()));
         }
@@ -299,21 +312,13 @@ public final class MessageEncoder {
         return message.build();
     }
 
-    private static EligibilityMessage encode(Eligibility eligibility) {
-        EligibilityMessage.Builder message = EligibilityMessage.newBuilder()
-                .setPurged(eligibility.purged())
-                .setLostMillisPlusOne(eligibility.lostMillis() + 1)
-                .setEmpty(eligibility.empty())
-                .setPriorPosition(eligibility.prior().position())
-                .setPriorSlack(eligibility.prior().slack())
-                .setPriorRolledBack(eligibility.prior().rolledBack())
-                .setRejectsReads(eligibility.rejectsReads());
-        if (!eligibility.config().equals(ConfigSnapshot.UNKNOWN)) {
-            message.setConfig(encode(eligibility.config()));
+    private static CheckResultsMessage encode(CheckResults checks) {
+        CheckResultsMessage.Builder message = CheckResultsMessage.newBuilder().setRejectsReads(checks.rejectsReads());
+        if (!checks.config().equals(ConfigSnapshot.UNKNOWN)) {
+            message.setConfig(encode(checks.config()));
         }
-        addProblems(eligibility.blockers(), message::addBlockers);
-        eligibility
-                .connectivityFailures()
+        addProblems(checks.blockers(), message::addBlockers);
+        checks.connectivityFailures()
                 .forEach((member, failure) -> message.addConnectivityFailures(ConnectivityFailureMessage.newBuilder()
                         .setMember(member)
                         .setReason(truncate(failure.reason()))

@@ -8,8 +8,9 @@ import java.util.Collections;
 import java.util.List;
 import java.util.function.Consumer;
 import org.haarbiter.common.model.AckStatus;
-import org.haarbiter.common.model.DataValidity;
-import org.haarbiter.common.model.Eligibility;
+import org.haarbiter.common.model.AgentStatus;
+import org.haarbiter.common.model.CheckResults;
+import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.common.model.HeartbeatResponse;
 import org.haarbiter.common.model.HostPort;
@@ -24,6 +25,7 @@ import org.haarbiter.common.model.ReplicationStatus;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ServerStatus;
 import org.haarbiter.common.model.Severity;
+import org.haarbiter.common.model.VirtualIpStatus;
 import org.haarbiter.common.model.WatchdogStatus;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.junit.jupiter.api.Test;
@@ -78,13 +80,17 @@ class MessageCodecTest {
                                 List.of(
                                         new ReplicaConnections.Connection("", "10.0.0.9"),
                                         new ReplicaConnections.Connection("2", "db2:3306")))),
-                new MemberReport.DataStatus(false, DataValidity.VALID, "", false),
+                MemberReport.DataStatus.COMPLETE,
                 0,
                 PeerLeaseStatus.NONE,
+                new AgentStatus(EpochStamp.NONE, 0, 0),
                 WatchdogStatus.NONE,
                 null,
+                List.of(),
                 problems,
-                Eligibility.UNKNOWN);
+                CheckResults.NONE,
+                null,
+                VirtualIpStatus.NONE);
         LinkFrame frame = LinkFrame.parseFrom(
                 MessageEncoder.frame(new Heartbeat(1, 2, 0, report)).toByteArray());
         MemberReport decoded = decoder.heartbeat(frame.getHeartbeat()).report();
@@ -132,9 +138,9 @@ class MessageCodecTest {
                 .setMember("m")
                 .clearProblems()
                 .addProblems(problem);
-        heartbeat.getReportBuilder().getEligibilityBuilder().clearBlockers().addBlockers(problem);
+        heartbeat.getReportBuilder().getChecksBuilder().clearBlockers().addBlockers(problem);
         MemberReport report = decoder.heartbeat(heartbeat.build()).report();
-        assertThat(report.problems()).hasSize(1).isEqualTo(report.eligibility().blockers());
+        assertThat(report.problems()).hasSize(1).isEqualTo(report.checks().blockers());
         return report.problems().get(0);
     }
 
@@ -187,9 +193,9 @@ class MessageCodecTest {
                 s -> s.addProblems(ProblemMessage.newBuilder().setMessage("x".repeat(1_001))),
                 "report.problems.message: 1001 characters (must be at most 1000)");
         assertRejected(
-                s -> s.getEligibilityBuilder()
+                s -> s.getChecksBuilder()
                         .addBlockers(ProblemMessage.newBuilder().setRemedy("x".repeat(1_001))),
-                "report.eligibility.blockers.remedy: 1001 characters (must be at most 1000)");
+                "report.checks.blockers.remedy: 1001 characters (must be at most 1000)");
     }
 
     /** Otherwise an agent could fill the masters' memory and logs by padding its position. */
@@ -203,14 +209,14 @@ class MessageCodecTest {
                 .clearNode()
                 .setReceived(position + padding.repeat(9_000))
                 .setApplied(position)
-                .setEligibility(
-                        EligibilityMessage.newBuilder().setPurged(padding.equals(":1") ? "" : padding.repeat(9_000)));
+                .clearPriorPosition()
+                .setPurged(padding.equals(":1") ? "" : padding.repeat(9_000));
         MemberReport decoded = decoder.heartbeat(
                         HeartbeatMessage.newBuilder().setReport(report).build())
                 .report();
         assertThat(decoded.received()).isEqualTo(position);
         assertThat(decoded.applied()).isEqualTo(position);
-        assertThat(decoded.eligibility().purged()).isEmpty();
+        assertThat(decoded.data().purged()).isEmpty();
     }
 
     /** The error message is written to the masters' log. */

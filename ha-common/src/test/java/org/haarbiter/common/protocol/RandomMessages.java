@@ -5,11 +5,12 @@ import java.util.Random;
 import java.util.TreeMap;
 import java.util.stream.IntStream;
 import org.haarbiter.common.model.AckStatus;
+import org.haarbiter.common.model.AgentStatus;
+import org.haarbiter.common.model.CheckResults;
 import org.haarbiter.common.model.ClusterNode;
 import org.haarbiter.common.model.ConfigSnapshot;
 import org.haarbiter.common.model.ConnectivityFailure;
 import org.haarbiter.common.model.DataValidity;
-import org.haarbiter.common.model.Eligibility;
 import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.Heartbeat;
@@ -97,17 +98,14 @@ public final class RandomMessages {
                         random.nextBoolean(),
                         DataValidity.values()[random.nextInt(DataValidity.values().length)],
                         text(200),
-                        random.nextBoolean()),
-                random.nextInt(200),
-                new PeerLeaseStatus(
-                        orNull(hostPort()),
-                        names(),
-                        count(),
                         random.nextBoolean(),
+                        random.nextBoolean(),
+                        position(kind),
                         count() - 1,
-                        stamp(),
-                        count(),
-                        count()),
+                        new PriorPosition(position(kind), count(), random.nextBoolean())),
+                random.nextInt(200),
+                new PeerLeaseStatus(orNull(hostPort()), names(), count(), random.nextBoolean(), count() - 1),
+                new AgentStatus(stamp(), count(), count()),
                 new WatchdogStatus(pick(WatchdogStatus.Kind.values()), random.nextInt(100_000)),
                 kind.streamed() ? orNull(node()) : null,
                 random.nextBoolean()
@@ -115,15 +113,11 @@ public final class RandomMessages {
                         : List.of(new ResourceUsage(
                                 pick(ResourceUsage.Resource.values()), count(), 1 + random.nextInt(1_000))),
                 identity.attributeProblems(problems()),
-                new Eligibility(
+                new CheckResults(
                         identity.attributeProblems(problems()),
                         connectivityFailures(),
-                        position(kind),
-                        count() - 1,
-                        random.nextBoolean(),
-                        random.nextBoolean(),
                         new ConfigSnapshot(text(20), texts(), texts()),
-                        new PriorPosition(position(kind), count(), random.nextBoolean())),
+                        random.nextBoolean()),
                 random.nextBoolean() ? null : preparation(),
                 random.nextBoolean()
                         ? VirtualIpStatus.NONE

@@ -5,8 +5,9 @@ import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.BooleanSupplier;
 import org.haarbiter.common.model.AckStatus;
-import org.haarbiter.common.model.DataValidity;
-import org.haarbiter.common.model.Eligibility;
+import org.haarbiter.common.model.AgentStatus;
+import org.haarbiter.common.model.CheckResults;
+import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.common.model.HeartbeatResponse;
@@ -20,6 +21,7 @@ import org.haarbiter.common.model.ReplicationStatus;
 import org.haarbiter.common.model.RoleGoal;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ServerStatus;
+import org.haarbiter.common.model.VirtualIpStatus;
 import org.haarbiter.common.model.WatchdogStatus;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.polling.Eventually;
@@ -105,13 +107,17 @@ public final class RecordingLinkListener implements LinkServerListener, LinkClie
                         new ReplicationStatus(null, false, false, "", "", -1, -1),
                         new MemberReport.Epochs(1, 1, 0, 0, 1),
                         new AckStatus(-1, 0, -1),
-                        new MemberReport.DataStatus(true, DataValidity.VALID, "", false),
+                        MemberReport.DataStatus.COMPLETE,
                         100,
                         PeerLeaseStatus.NONE,
+                        new AgentStatus(EpochStamp.NONE, 0, 0),
                         WatchdogStatus.NONE,
                         null,
                         List.of(),
-                        Eligibility.UNKNOWN));
+                        List.of(),
+                        CheckResults.NONE,
+                        null,
+                        VirtualIpStatus.NONE));
     }
 
     public static HeartbeatResponse response(long sequence, String reason) {

@@ -138,10 +138,10 @@ final class MemberProblemFinder {
                 found.add(addressChangedProblem(recorded, lastReport, role));
             }
             found.addAll(report.problems());
-            report.eligibility()
+            report.checks()
                     .blockers()
                     .forEach(blocker -> found.add(role.equals("primary") ? blocker : asPromotionBlocker(blocker)));
-            report.eligibility()
+            report.checks()
                     .connectivityFailures()
                     .forEach((other, reason) -> found.add(Problem.warning(
                             ProblemCode.REPLICATION_SOURCE_UNREACHABLE,
@@ -425,9 +425,9 @@ final class MemberProblemFinder {
         }
         ReceivedReport primaryReport = reports.get(primary);
         if (primaryReport != null) {
-            found.addAll(report.eligibility()
+            found.addAll(report.checks()
                     .config()
-                    .differences(primaryReport.report().eligibility().config(), primary));
+                    .differences(primaryReport.report().checks().config(), primary));
             VirtualIpStatus expected = primaryReport.report().virtualIps();
             if (report.electable() && !report.virtualIps().addresses().equals(expected.addresses())) {
                 found.add(

@@ -163,9 +163,7 @@ final class GroupTracker {
         MemberReport report = heartbeat.report();
         if (adopted != null
                 && adopted.isForeign(
-                        report.member(),
-                        report.address(),
-                        report.peerLeaseStatus().stamp())) {
+                        report.member(), report.address(), report.agentStatus().stamp())) {
             return Problem.warning(
                             ProblemCode.GROUP_ID_MISMATCH,
                             "The agent of the server at " + report.address() + " belongs to another group named " + name

@@ -67,7 +67,7 @@ final class WriteAvailabilityTracker {
             mayHaveServedUntil(arrivedNanos);
         }
         anyReportNanos = arrivedNanos;
-        suspected |= report.peerLeaseStatus().primaryUnreachableEpoch() == group.epoch();
+        suspected |= report.agentStatus().primaryUnreachableEpoch() == group.epoch();
         // A primary can serve writes for hours without a heartbeat: its agent is dead, or holds a lease from its peers.
         long contactNanos = contactNanos(group, report, arrivedNanos);
         if (contactNanos - primaryReportNanos >= timeoutNanos && contactNanos > lastServedNanos) {

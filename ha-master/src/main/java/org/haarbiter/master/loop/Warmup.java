@@ -10,9 +10,9 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.model.AckStatus;
+import org.haarbiter.common.model.AgentStatus;
+import org.haarbiter.common.model.CheckResults;
 import org.haarbiter.common.model.ConfigSnapshot;
-import org.haarbiter.common.model.DataValidity;
-import org.haarbiter.common.model.Eligibility;
 import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.common.model.HostPort;
@@ -25,6 +25,7 @@ import org.haarbiter.common.model.ReplicationStatus;
 import org.haarbiter.common.model.ResourceUsage;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ServerStatus;
+import org.haarbiter.common.model.VirtualIpStatus;
 import org.haarbiter.common.model.WatchdogStatus;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.protocol.WireException;
@@ -225,39 +226,29 @@ public final class Warmup {
             Group group = state.group(GROUP);
             long epoch = group == null ? 0 : group.epoch();
             MemberReport report = new MemberReport(
-                            new MemberReport.Identity(GROUP, member, "local", "memory", kind, address(memberNumber)),
-                            new ServerStatus(
-                                    serverState,
-                                    "",
-                                    "boot/" + memberNumber,
-                                    serverId(memberNumber),
-                                    "1",
-                                    writableEpoch > 0),
-                            new ReplicationStatus(source, source != null, true, position, position, 0, 0),
-                            new MemberReport.Epochs(1, epoch, sealedEpoch, fencedEpoch, writableEpoch),
-                            new AckStatus(
-                                    2,
-                                    Math.min(1, kind.maxRequiredAcks()),
-                                    0,
-                                    "",
-                                    "",
-                                    ReplicaConnections.of(2, List.of(connection(2), connection(3)))),
-                            new MemberReport.DataStatus(true, DataValidity.VALID, "", false),
-                            100,
-                            new PeerLeaseStatus(
-                                    address(memberNumber),
-                                    List.of(),
-                                    epoch,
-                                    false,
-                                    -1,
-                                    group == null ? EpochStamp.NONE : group.stamp(),
-                                    0,
-                                    0),
-                            WatchdogStatus.NONE,
-                            null,
-                            List.of(Problem.warning(ProblemCode.AGENT_NOT_GUARDED, "A warm-up.", "")),
-                            Eligibility.UNKNOWN.withConfig(CONFIG))
-                    .withUsage(List.of(new ResourceUsage(ResourceUsage.Resource.DISK, 1, 2)));
+                    new MemberReport.Identity(GROUP, member, "local", "memory", kind, address(memberNumber)),
+                    new ServerStatus(
+                            serverState, "", "boot/" + memberNumber, serverId(memberNumber), "1", writableEpoch > 0),
+                    new ReplicationStatus(source, source != null, true, position, position, 0, 0),
+                    new MemberReport.Epochs(1, epoch, sealedEpoch, fencedEpoch, writableEpoch),
+                    new AckStatus(
+                            2,
+                            Math.min(1, kind.maxRequiredAcks()),
+                            0,
+                            "",
+                            "",
+                            ReplicaConnections.of(2, List.of(connection(2), connection(3)))),
+                    MemberReport.DataStatus.COMPLETE,
+                    100,
+                    new PeerLeaseStatus(address(memberNumber), List.of(), epoch, false, -1),
+                    new AgentStatus(group == null ? EpochStamp.NONE : group.stamp(), 0, 0),
+                    WatchdogStatus.NONE,
+                    null,
+                    List.of(new ResourceUsage(ResourceUsage.Resource.DISK, 1, 2)),
+                    List.of(Problem.warning(ProblemCode.AGENT_NOT_GUARDED, "A warm-up.", "")),
+                    CheckResults.of(List.of(), CONFIG),
+                    null,
+                    VirtualIpStatus.NONE);
             InMemoryLink link = links.computeIfAbsent(member, name -> InMemoryLink.ofMaster());
             responder.recordHeartbeat(
                     link.transfer(new Heartbeat(memberNumber, sequence, previousSequence, report)), nowNanos, link);

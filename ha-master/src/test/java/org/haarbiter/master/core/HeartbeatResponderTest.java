@@ -5,8 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.List;
 import java.util.Objects;
 import org.haarbiter.common.model.AckStatus;
-import org.haarbiter.common.model.DataValidity;
-import org.haarbiter.common.model.Eligibility;
+import org.haarbiter.common.model.AgentStatus;
+import org.haarbiter.common.model.CheckResults;
+import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MemberReport;
@@ -14,6 +15,7 @@ import org.haarbiter.common.model.PeerLeaseStatus;
 import org.haarbiter.common.model.ReplicationStatus;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ServerStatus;
+import org.haarbiter.common.model.VirtualIpStatus;
 import org.haarbiter.common.model.WatchdogStatus;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.master.core.observed.DefaultPolicies;
@@ -60,13 +62,17 @@ class HeartbeatResponderTest {
                 new ReplicationStatus(null, false, false, "", "", -1, -1),
                 new MemberReport.Epochs(0, 0, 0, 0, 0),
                 new AckStatus(-1, 0, -1),
-                new MemberReport.DataStatus(true, DataValidity.VALID, "", false),
+                MemberReport.DataStatus.COMPLETE,
                 100,
                 PeerLeaseStatus.NONE,
+                new AgentStatus(EpochStamp.NONE, 0, 0),
                 WatchdogStatus.NONE,
                 null,
                 List.of(),
-                Eligibility.UNKNOWN);
+                List.of(),
+                CheckResults.NONE,
+                null,
+                VirtualIpStatus.NONE);
         assertThat(responder.recordHeartbeat(new Heartbeat(session, sequence, 0, report), sequence, member))
                 .isNull();
     }

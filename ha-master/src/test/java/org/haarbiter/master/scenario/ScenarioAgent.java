@@ -5,11 +5,12 @@ import java.util.Locale;
 import java.util.TreeMap;
 import java.util.stream.Stream;
 import org.haarbiter.common.model.AckStatus;
+import org.haarbiter.common.model.AgentStatus;
+import org.haarbiter.common.model.CheckResults;
 import org.haarbiter.common.model.ClusterNode;
 import org.haarbiter.common.model.ConfigSnapshot;
 import org.haarbiter.common.model.ConnectivityFailure;
 import org.haarbiter.common.model.DataValidity;
-import org.haarbiter.common.model.Eligibility;
 import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.Heartbeat;
@@ -460,82 +461,81 @@ final class ScenarioAgent {
                 sequence,
                 probedAfterSequence,
                 new MemberReport(
-                                new MemberReport.Identity(
-                                        group,
-                                        member(),
-                                        site,
-                                        switch (kind) {
-                                            case MYSQL -> "mysql";
-                                            case MARIADB -> "mariadb";
-                                            case REDIS -> "redis";
-                                            case REDIS_CLUSTER, LEASED_REDIS_CLUSTER -> "redis-cluster";
-                                            case STREAM -> "elasticsearch";
-                                        },
-                                        kind,
-                                        address(host)),
-                                new ServerStatus(
-                                        state,
-                                        detail,
-                                        connected ? "process-" + process + "-of-" + name : "",
-                                        serverId(member()),
-                                        version,
-                                        writable,
-                                        kind.electsPrimary()
-                                                ? new ShardStatus(
-                                                        "cache",
-                                                        primaries,
-                                                        configEpoch,
-                                                        source == null,
-                                                        migrating,
-                                                        Math.max(configEpoch, currentEpoch),
-                                                        kind == ReplicationProtocol.REDIS_CLUSTER)
-                                                : null),
-                                new ReplicationStatus(
-                                        source,
-                                        receiving,
-                                        applying,
-                                        GtidShorthand.expand(received),
-                                        GtidShorthand.expand(applied.isEmpty() ? received : applied),
-                                        lagMillis,
-                                        sourceLost ? -1 : sourceLastSeenMillis),
-                                new MemberReport.Epochs(
-                                        acceptedTerm, acceptedEpoch, sealedEpoch, fencedEpoch, writableEpoch),
-                                new AckStatus(
-                                        syncReplicas,
-                                        requiredAcks,
-                                        waitingMillis,
-                                        GtidShorthand.expand(waitingCommits),
-                                        GtidShorthand.expand(cancelledUpTo),
-                                        connections == null
-                                                ? ReplicaConnections.UNKNOWN
-                                                : ReplicaConnections.of(syncReplicas, connections)),
-                                new MemberReport.DataStatus(
-                                        historyComplete, validity, errantTransactions, unconfirmedStart),
-                                priority,
-                                peerLeaseStatus(),
-                                WatchdogStatus.NONE,
-                                node(),
-                                problems,
-                                new Eligibility(
-                                                blockers,
-                                                connectivityFailures,
-                                                GtidShorthand.expand(purged),
-                                                lostMillis,
-                                                empty)
-                                        .withRejectsReads(rejectsReads)
-                                        .withPrior(prior)
-                                        .withConfig(config))
-                        .withVirtualIps(virtualIps)
-                        .withPreparation(
-                                finishedTask == null
-                                        ? null
-                                        : new PreparationStatus(
-                                                finishedTask.id(),
-                                                finishedTask.purpose(),
-                                                changes,
-                                                taskError,
-                                                sourceAddresses,
-                                                List.of())));
+                        new MemberReport.Identity(
+                                group,
+                                member(),
+                                site,
+                                switch (kind) {
+                                    case MYSQL -> "mysql";
+                                    case MARIADB -> "mariadb";
+                                    case REDIS -> "redis";
+                                    case REDIS_CLUSTER, LEASED_REDIS_CLUSTER -> "redis-cluster";
+                                    case STREAM -> "elasticsearch";
+                                },
+                                kind,
+                                address(host)),
+                        new ServerStatus(
+                                state,
+                                detail,
+                                connected ? "process-" + process + "-of-" + name : "",
+                                serverId(member()),
+                                version,
+                                writable,
+                                kind.electsPrimary()
+                                        ? new ShardStatus(
+                                                "cache",
+                                                primaries,
+                                                configEpoch,
+                                                source == null,
+                                                migrating,
+                                                Math.max(configEpoch, currentEpoch),
+                                                kind == ReplicationProtocol.REDIS_CLUSTER)
+                                        : null),
+                        new ReplicationStatus(
+                                source,
+                                receiving,
+                                applying,
+                                GtidShorthand.expand(received),
+                                GtidShorthand.expand(applied.isEmpty() ? received : applied),
+                                lagMillis,
+                                sourceLost ? -1 : sourceLastSeenMillis),
+                        new MemberReport.Epochs(acceptedTerm, acceptedEpoch, sealedEpoch, fencedEpoch, writableEpoch),
+                        new AckStatus(
+                                syncReplicas,
+                                requiredAcks,
+                                waitingMillis,
+                                GtidShorthand.expand(waitingCommits),
+                                GtidShorthand.expand(cancelledUpTo),
+                                connections == null
+                                        ? ReplicaConnections.UNKNOWN
+                                        : ReplicaConnections.of(syncReplicas, connections)),
+                        new MemberReport.DataStatus(
+                                historyComplete,
+                                validity,
+                                errantTransactions,
+                                unconfirmedStart,
+                                empty,
+                                GtidShorthand.expand(purged),
+                                lostMillis,
+                                prior),
+                        priority,
+                        peerLeaseStatus(),
+                        new AgentStatus(stamp, requestedLeaseMillis, primaryUnreachableEpoch),
+                        WatchdogStatus.NONE,
+                        node(),
+                        List.of(),
+                        problems,
+                        new CheckResults(blockers, connectivityFailures, config, rejectsReads),
+                        finishedTask == null
+                                ? null
+                                : new PreparationStatus(
+                                        finishedTask.id(),
+                                        finishedTask.purpose(),
+                                        changes,
+                                        taskError,
+                                        sourceAddresses,
+                                        List.of()),
+                        virtualIps));
     }
 
     /**
@@ -558,15 +558,7 @@ final class ScenarioAgent {
     private PeerLeaseStatus peerLeaseStatus() {
         return acceptsPeerRequests
                 ? new PeerLeaseStatus(
-                        new HostPort(member(), 7401),
-                        leasePeers,
-                        rememberedEpoch,
-                        leaseGranted,
-                        leaseRequestMillis,
-                        stamp,
-                        requestedLeaseMillis,
-                        primaryUnreachableEpoch)
-                : new PeerLeaseStatus(
-                        null, List.of(), 0, false, -1, stamp, requestedLeaseMillis, primaryUnreachableEpoch);
+                        new HostPort(member(), 7401), leasePeers, rememberedEpoch, leaseGranted, leaseRequestMillis)
+                : PeerLeaseStatus.NONE;
     }
 }

@@ -2,6 +2,7 @@ package org.haarbiter.sim;
 
 import java.util.List;
 import org.haarbiter.agent.core.AgentCore;
+import org.haarbiter.agent.core.HostStatus;
 import org.haarbiter.agent.core.Step;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.common.model.Heartbeat;
@@ -221,7 +222,7 @@ final class RestoreFaults {
                     step, step instanceof Step.Fence || step instanceof Step.Seal ? null : "it is a clone", current);
         }
         core.onObservation(observation, current);
-        Heartbeat heartbeat = core.heartbeat(current);
+        Heartbeat heartbeat = core.heartbeat(HostStatus.NONE, current);
         for (SimMaster master : world.masters) {
             int incarnation = master.incarnation();
             world.network.send(

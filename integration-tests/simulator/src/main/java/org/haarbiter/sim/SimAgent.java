@@ -2,9 +2,11 @@ package org.haarbiter.sim;
 
 import java.util.List;
 import java.util.Objects;
+import java.util.TreeMap;
 import java.util.function.Consumer;
 import org.haarbiter.agent.core.AgentCore;
 import org.haarbiter.agent.core.AgentTimeouts;
+import org.haarbiter.agent.core.HostStatus;
 import org.haarbiter.agent.core.MemberIdentity;
 import org.haarbiter.agent.core.PrimaryProber;
 import org.haarbiter.agent.core.ServerHealth;
@@ -23,6 +25,8 @@ import org.haarbiter.common.model.PeerLeaseResponse;
 import org.haarbiter.common.model.PreparationStatus;
 import org.haarbiter.common.model.PreparationTask;
 import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.VirtualIpStatus;
+import org.haarbiter.common.model.WatchdogStatus;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.jspecify.annotations.Nullable;
 
@@ -125,7 +129,7 @@ final class SimAgent extends SimAgentProcess {
     @Nullable
     MemberReport report() {
         AgentCore agentCore = core;
-        return agentCore == null ? null : agentCore.report();
+        return agentCore == null ? null : agentCore.report(HostStatus.NONE);
     }
 
     /** The epoch stamp persisted on the agent's disk. */
@@ -331,31 +335,29 @@ final class SimAgent extends SimAgentProcess {
     }
 
     private void sendHeartbeat(AgentCore agentCore, long now, boolean due) {
-        Heartbeat heartbeat = agentCore.heartbeat(now);
+        Heartbeat heartbeat = agentCore.heartbeat(hostStatus(agentCore.goal()), now);
         if (promoted && probe != null) {
             world.invariants.checkReportAfterPromotion(server, heartbeat.report());
         }
-        storeEpoch(agentCore, heartbeat.report().peerLeaseStatus().stamp());
+        storeEpoch(agentCore, heartbeat.report().agentStatus().stamp());
         String instance = agentCore.completenessMarker();
         if (!instance.isEmpty()) {
             schedule(random.millis(0, 8), () -> completeInstance = instance);
         }
-        Goal goal = agentCore.goal();
-        PreparationTask task = goal == null ? null : goal.task();
-        if (task != null) {
-            // Simulated servers have no settings to change.
-            heartbeat = new Heartbeat(
-                    heartbeat.session(),
-                    heartbeat.sequence(),
-                    heartbeat.probedAfterSequence(),
-                    heartbeat
-                            .report()
-                            .withPreparation(new PreparationStatus(
-                                    task.id(), task.purpose(), List.of(), "", List.of(), List.of())));
-        }
         SimMaster lastLeader = leader;
         boolean toLeader = !due && lastLeader != null && lastLeader.isUp();
         world.sendHeartbeat(this, toLeader ? List.of(lastLeader) : world.masters, heartbeat);
+    }
+
+    private static HostStatus hostStatus(@Nullable Goal goal) {
+        PreparationTask task = goal == null ? null : goal.task();
+        if (task == null) {
+            return HostStatus.NONE;
+        }
+        // Simulated servers have no settings to change.
+        PreparationStatus done = new PreparationStatus(task.id(), task.purpose(), List.of(), "", List.of(), List.of());
+        return new HostStatus(
+                WatchdogStatus.NONE, List.of(), done, VirtualIpStatus.NONE, new TreeMap<>(), List.of(), List.of());
     }
 
     /** Persists an epoch after a simulated disk delay. The write is lost if the agent exits first. */

@@ -2,6 +2,7 @@ package org.haarbiter.sim;
 
 import java.util.Objects;
 import org.haarbiter.agent.core.AgentCore;
+import org.haarbiter.agent.core.HostStatus;
 import org.haarbiter.agent.core.MemberIdentity;
 import org.haarbiter.agent.core.Step;
 import org.haarbiter.agent.engine.EngineCapabilities;
@@ -100,8 +101,8 @@ final class SimClusterAgent extends SimAgentProcess {
 
         boolean due = clock() >= nextHeartbeatNanos;
         if (agentCore.hasProbed() && (due || agentCore.hasUnreportedChange())) {
-            Heartbeat heartbeat = agentCore.heartbeat(clock());
-            storedStamp = heartbeat.report().peerLeaseStatus().stamp();
+            Heartbeat heartbeat = agentCore.heartbeat(HostStatus.NONE, clock());
+            storedStamp = heartbeat.report().agentStatus().stamp();
             agentCore.onEpochPersisted(storedStamp.epoch());
             world.sendHeartbeat(this, world.masters, heartbeat);
         }

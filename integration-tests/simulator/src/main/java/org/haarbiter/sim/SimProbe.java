@@ -253,10 +253,10 @@ final class SimProbe implements ServerProbe<WatchedProcess> {
                 second.ackStatus(),
                 second.sendsAcks(),
                 first.problems(),
-                server.rebuilding ? DataValidity.REBUILD_INTERRUPTED : DataValidity.VALID,
+                first.data().withValidity(server.rebuilding ? DataValidity.REBUILD_INTERRUPTED : DataValidity.VALID),
                 first.priority(),
                 null,
-                first.eligibility(),
+                first.checks(),
                 complete,
                 first.dropsUnappliedOnRestart(),
                 0);

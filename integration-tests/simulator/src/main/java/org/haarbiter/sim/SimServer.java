@@ -12,10 +12,12 @@ import java.util.TreeMap;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.haarbiter.agent.engine.Observation;
+import org.haarbiter.agent.engine.ObservedData;
 import org.haarbiter.common.model.AckStatus;
+import org.haarbiter.common.model.CheckResults;
+import org.haarbiter.common.model.ConfigSnapshot;
 import org.haarbiter.common.model.ConnectivityFailure;
 import org.haarbiter.common.model.DataValidity;
-import org.haarbiter.common.model.Eligibility;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.PriorPosition;
 import org.haarbiter.common.model.Problem;
@@ -465,10 +467,10 @@ final class SimServer extends SimProcess {
                 new AckStatus(0, 0, 0),
                 false,
                 List.of(),
-                DataValidity.VALID,
+                ObservedData.VALID,
                 Observation.DEFAULT_PRIORITY,
                 null,
-                Eligibility.UNKNOWN,
+                CheckResults.NONE,
                 true,
                 false,
                 0);
@@ -1353,21 +1355,22 @@ final class SimServer extends SimProcess {
                         replicaConnections()),
                 semiSync,
                 List.of(),
-                rebuilding ? DataValidity.REBUILD_INTERRUPTED : DataValidity.VALID,
+                new ObservedData(
+                        rebuilding ? DataValidity.REBUILD_INTERRUPTED : DataValidity.VALID,
+                        isRedis() && log.isEmpty(),
+                        "",
+                        isMysql() ? -1 : lostMillis,
+                        caughtUp ? PriorPosition.NONE : prior),
                 Observation.DEFAULT_PRIORITY,
                 null,
-                new Eligibility(
-                                brokenApplier
-                                        ? List.of(Problem.warning(
-                                                ProblemCode.APPLIER_ERROR,
-                                                "The applier thread stopped with error 1062.",
-                                                ""))
-                                        : List.of(),
-                                connectivityFailures(),
-                                "",
-                                isMysql() ? -1 : lostMillis,
-                                isRedis() && log.isEmpty())
-                        .withPrior(caughtUp ? PriorPosition.NONE : prior),
+                new CheckResults(
+                        brokenApplier
+                                ? List.of(Problem.warning(
+                                        ProblemCode.APPLIER_ERROR, "The applier thread stopped with error 1062.", ""))
+                                : List.of(),
+                        connectivityFailures(),
+                        ConfigSnapshot.UNKNOWN,
+                        false),
                 true,
                 relayLogRecovery,
                 0);

@@ -293,8 +293,8 @@ final class MutantCatalog {
             mutant(
                     "after a full restart, a member is promoted before all members are back",
                     master("rules/LosslessProof"),
-                    "if (lastReport == null || lastReport.report().eligibility().empty()) {\n                return null;",
-                    "if (lastReport == null || lastReport.report().eligibility().empty()) {\n                continue;",
+                    "if (lastReport == null || lastReport.report().data().empty()) {\n                return null;",
+                    "if (lastReport == null || lastReport.report().data().empty()) {\n                continue;",
                     12_000),
             mutant(
                     "a recovered member never returns to the read records",

@@ -83,7 +83,7 @@ class AdoptReleaseIT {
         assertRestored();
         assertThat(arbiter.server("a").payloads()).contains("while the only replica restarts");
         assertThat(arbiter.dns.addresses("orders-rw")).containsExactly(MemoryArbiter.host(1));
-        awaitReport("b", report -> report.peerLeaseStatus().stamp().releasedEpoch() > 0);
+        awaitReport("b", report -> report.agentStatus().stamp().releasedEpoch() > 0);
         assertThat(directory.resolve("agent-b").resolve("released-epoch")).exists();
         hactl(0, "group", "forget", "orders", "--yes", "--reason", "clients have moved");
         arbiter.await(

@@ -12,6 +12,7 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.regex.Pattern;
 import org.haarbiter.agent.engine.Observation;
+import org.haarbiter.agent.engine.ObservedData;
 import org.haarbiter.agent.engine.probe.ProbeException;
 import org.haarbiter.agent.engine.probe.ServerMonitor;
 import org.haarbiter.agent.engine.probe.ServerProbe;
@@ -22,9 +23,8 @@ import org.haarbiter.agent.process.WatchedProcess;
 import org.haarbiter.common.http.HttpClientException;
 import org.haarbiter.common.http.JsonHttpClient;
 import org.haarbiter.common.model.AckStatus;
+import org.haarbiter.common.model.CheckResults;
 import org.haarbiter.common.model.ClusterNode;
-import org.haarbiter.common.model.DataValidity;
-import org.haarbiter.common.model.Eligibility;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
@@ -375,7 +375,7 @@ final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodePro
                     "Start the consumer, or check its log."));
         }
         return observation(node, clusterState, state, detail, writable, problems)
-                .withEligibility(Eligibility.UNKNOWN
+                .withChecks(CheckResults.NONE
                         .withBlockers(housekeeper.blockers(writable))
                         .withRejectsReads(!Collections.disjoint(servedIndices, clusterState.unreadableIndices())));
     }
@@ -469,7 +469,7 @@ final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodePro
                 new AckStatus(-1, 0, 0),
                 sendsAcks,
                 problems,
-                DataValidity.VALID,
+                ObservedData.VALID,
                 housekeeper.priority(),
                 new ClusterNode(
                         node.name(),
@@ -477,7 +477,7 @@ final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodePro
                         clusterInstance,
                         addresses(node, clusterState),
                         term > 0 ? housekeeper.indexStats() : List.of()),
-                Eligibility.UNKNOWN,
+                CheckResults.NONE,
                 true,
                 false,
                 0);

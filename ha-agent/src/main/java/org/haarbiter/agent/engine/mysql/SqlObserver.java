@@ -6,6 +6,7 @@ import java.util.Objects;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.HostUsage;
 import org.haarbiter.agent.engine.Observation;
+import org.haarbiter.agent.engine.ObservedData;
 import org.haarbiter.agent.engine.disk.DiskCanary;
 import org.haarbiter.agent.engine.disk.SecondaryDiskMonitor;
 import org.haarbiter.agent.engine.mysql.checks.ConfigChecker;
@@ -31,7 +32,9 @@ import org.haarbiter.agent.engine.probe.RejectedConnections;
 import org.haarbiter.agent.engine.probe.ServerMonitor;
 import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.common.model.AckStatus;
-import org.haarbiter.common.model.Eligibility;
+import org.haarbiter.common.model.CheckResults;
+import org.haarbiter.common.model.DataValidity;
+import org.haarbiter.common.model.PriorPosition;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ReplicaConnections;
@@ -249,10 +252,8 @@ final class SqlObserver implements AutoCloseable {
                         hasSource ? lagEstimator.lastSeenMillis(nowNanos) : -1,
                         status == null || status.semiSync().syncReplicas() < 0 ? -1 : lagEstimator.waitingMillis(),
                         problems,
-                        Eligibility.UNKNOWN
-                                .withBlockers(blockers)
-                                .withRejectsReads(frequentResults.rejectsReads())
-                                .withConfig(configChecker.config()))
+                        CheckResults.of(blockers, configChecker.config())
+                                .withRejectsReads(frequentResults.rejectsReads()))
                 .withFullResponse(statusFresh);
         return frequentResults.isLastResort() || slowResults.isLastResort()
                 ? observation.withPriority(Observation.LAST_PRIORITY)
@@ -291,30 +292,41 @@ final class SqlObserver implements AutoCloseable {
             long lastSeenMillis,
             long waitingMillis,
             List<Problem> problems,
-            Eligibility eligibility) {
+            CheckResults checks) {
         return new Observation(
-                        new ServerStatus(state, detail, instance, probe.serverId(), probe.version(), probe.writable()),
-                        new ReplicationStatus(
-                                status == null ? null : status.source(),
-                                status != null && status.receiver() == ReplicaStatus.ReceiverState.RUNNING,
-                                status != null && status.isApplying(),
-                                status == null
-                                        ? probe.applied().toString()
-                                        : status.received().toString(),
-                                probe.applied().toString(),
-                                lagMillis,
-                                lastSeenMillis),
-                        new AckStatus(
-                                status == null ? -1 : status.semiSync().syncReplicas(),
-                                status == null ? 0 : status.semiSync().requiredAcks(),
-                                waitingMillis,
-                                probe.waitingCommits(),
-                                queries.cancelledUpTo(),
-                                status == null ? ReplicaConnections.UNKNOWN : replicaReader.last()),
-                        status != null && status.semiSync().replicaEnabled(),
-                        problems)
-                .withEligibility(SourceErrorTracker.eligibility(probe, status, eligibility, queries.lostMillis()))
-                .withDropsUnappliedOnRestart(queries.dropsRelayLogOnRestart());
+                new ServerStatus(state, detail, instance, probe.serverId(), probe.version(), probe.writable()),
+                new ReplicationStatus(
+                        status == null ? null : status.source(),
+                        status != null && status.receiver() == ReplicaStatus.ReceiverState.RUNNING,
+                        status != null && status.isApplying(),
+                        status == null
+                                ? probe.applied().toString()
+                                : status.received().toString(),
+                        probe.applied().toString(),
+                        lagMillis,
+                        lastSeenMillis),
+                new AckStatus(
+                        status == null ? -1 : status.semiSync().syncReplicas(),
+                        status == null ? 0 : status.semiSync().requiredAcks(),
+                        waitingMillis,
+                        probe.waitingCommits(),
+                        queries.cancelledUpTo(),
+                        status == null ? ReplicaConnections.UNKNOWN : replicaReader.last()),
+                status != null && status.semiSync().replicaEnabled(),
+                problems,
+                new ObservedData(
+                        DataValidity.VALID,
+                        probe.applied().isEmpty()
+                                && (status == null || status.received().isEmpty()),
+                        probe.purged(),
+                        queries.lostMillis(),
+                        PriorPosition.NONE),
+                Observation.DEFAULT_PRIORITY,
+                null,
+                SourceErrorTracker.withPurgeBlocker(checks, status),
+                state == ServerState.RUNNING,
+                queries.dropsRelayLogOnRestart(),
+                0);
     }
 
     private @Nullable String checkConnectionLimit(ReplicaStatus status) {
@@ -370,7 +382,7 @@ final class SqlObserver implements AutoCloseable {
                         previous.sourceLastSeenMillis(),
                         previous.waitingMillis(),
                         previous.problems(),
-                        previous.eligibility())
+                        previous.checks())
                 .withFullResponse(true));
     }
 

@@ -8,7 +8,6 @@ import org.haarbiter.agent.engine.mysql.client.ReconnectingMysqlConnection;
 import org.haarbiter.agent.engine.mysql.replication.ProbeResult;
 import org.haarbiter.agent.engine.mysql.replication.ReplicaStatus;
 import org.haarbiter.agent.process.ServerProcess;
-import org.haarbiter.common.model.Eligibility;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.position.Position;
 import org.jspecify.annotations.Nullable;
@@ -42,7 +41,7 @@ interface StatusQueries {
         return "";
     }
 
-    /** {@link Eligibility#lostMillis} of the current server process. */
+    /** {@link org.haarbiter.agent.engine.ObservedData#lostMillis} of the current server process. */
     default long lostMillis() {
         return -1;
     }

@@ -35,7 +35,7 @@ final class PersistenceLossEstimator {
     /**
      * The recorded state of one server process.
      *
-     * @param lostMillis the loss at this process's start, as {@link org.haarbiter.common.model.Eligibility#lostMillis}
+     * @param lostMillis the loss at this process's start, as {@link org.haarbiter.agent.engine.ObservedData#lostMillis}
      * @param fsyncPolicy {@code appendfsync} while the append-only file is complete; otherwise {@link #NO_AOF}
      * @param caughtUp true if the server has replicated or been writable since its start, so the loss is repaired or
      *     accepted
@@ -89,7 +89,7 @@ final class PersistenceLossEstimator {
      * Processes a probe of the server.
      *
      * @param nanos the probe's time, from {@link System#nanoTime}
-     * @return {@link org.haarbiter.common.model.Eligibility#lostMillis} of this server process
+     * @return {@link org.haarbiter.agent.engine.ObservedData#lostMillis} of this server process
      */
     synchronized long update(String instance, ServerInfo info, @Nullable LiveSettings config, long nanos) {
         State before = state;

@@ -9,7 +9,7 @@ import java.util.regex.Pattern;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.process.ExitHandler;
 import org.haarbiter.common.model.AckStatus;
-import org.haarbiter.common.model.Eligibility;
+import org.haarbiter.common.model.CheckResults;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ReplicationStatus;
@@ -174,7 +174,7 @@ final class RedisClusterProbe extends RedisServerProbe {
                         fence == null && "yes".equals(config.get("cluster-replica-no-failover"))
                                 ? 0
                                 : Observation.DEFAULT_PRIORITY)
-                .withEligibility(Eligibility.UNKNOWN.withBlockers(blockers));
+                .withChecks(CheckResults.NONE.withBlockers(blockers));
     }
 
     private ServerStatus status(ServerInfo info, RedisProcess server, boolean writable, @Nullable ShardStatus shard) {

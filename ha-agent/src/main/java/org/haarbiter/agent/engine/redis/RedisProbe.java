@@ -1,16 +1,16 @@
 package org.haarbiter.agent.engine.redis;
 
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
 import org.haarbiter.agent.engine.Observation;
+import org.haarbiter.agent.engine.ObservedData;
 import org.haarbiter.agent.engine.disk.DiskCanary;
 import org.haarbiter.agent.engine.probe.RejectedConnections;
 import org.haarbiter.agent.process.ExitHandler;
 import org.haarbiter.common.model.AckStatus;
+import org.haarbiter.common.model.CheckResults;
 import org.haarbiter.common.model.DataValidity;
-import org.haarbiter.common.model.Eligibility;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ReplicationStatus;
@@ -236,21 +236,17 @@ final class RedisProbe extends RedisServerProbe {
                         info.replicas(maxLagSeconds)),
                 sendsAcks,
                 problems,
-                DataValidity.VALID,
-                // Priority 0 means never promote, and is kept.
+                new ObservedData(
+                        DataValidity.VALID,
+                        info.memory().keys() == 0 && !info.loading() && !info.syncing(),
+                        "",
+                        lossEstimator.update(server.instance(), info, config, System.nanoTime()),
+                        lossEstimator.prior(server.instance())), // Priority 0 means never promote, and is kept.
                 info.role().priority() > 0 && (snapshotFailing || housekeeper.promoteLast() || failedCommands > 0)
                         ? Observation.LAST_PRIORITY
                         : info.role().priority(),
                 null,
-                new Eligibility(
-                        blockers,
-                        Collections.emptySortedMap(),
-                        "",
-                        lossEstimator.update(server.instance(), info, config, System.nanoTime()),
-                        info.memory().keys() == 0 && !info.loading() && !info.syncing(),
-                        false,
-                        housekeeper.configSnapshot(),
-                        lossEstimator.prior(server.instance())),
+                CheckResults.of(blockers, housekeeper.configSnapshot()),
                 !info.loading(),
                 false,
                 0);

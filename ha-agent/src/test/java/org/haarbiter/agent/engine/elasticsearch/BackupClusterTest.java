@@ -76,8 +76,8 @@ class BackupClusterTest {
     void asyncTranslogBlocksPromotion() {
         backup.durability.put("app-writes-1", "async");
         backup.durability.put("ha-checkpoint", "request");
-        assertThat(await(observation -> !observation.eligibility().blockers().isEmpty())
-                        .eligibility()
+        assertThat(await(observation -> !observation.checks().blockers().isEmpty())
+                        .checks()
                         .blockers())
                 .singleElement()
                 .returns(ProblemCode.UNSAFE_SERVER_SETTING, Problem::code)
@@ -87,7 +87,7 @@ class BackupClusterTest {
                         "PUT app-writes-1/_settings {\"index.translog.durability\":\"request\"}");
 
         backup.durability.put("app-writes-1", "request");
-        await(observation -> observation.eligibility().blockers().isEmpty());
+        await(observation -> observation.checks().blockers().isEmpty());
     }
 
     @Test
@@ -155,7 +155,7 @@ class BackupClusterTest {
         awaitMismatch("index app-writes-000002 does not map field city as keyword");
 
         backup.fields.put("app-writes-000002", "{\"city\":{\"type\":\"keyword\"},\"more\":{\"type\":\"long\"}}");
-        assertThat(await(observation -> observation.eligibility().blockers().isEmpty() && backup.mismatch.isEmpty())
+        assertThat(await(observation -> observation.checks().blockers().isEmpty() && backup.mismatch.isEmpty())
                         .priority())
                 .isPositive();
     }
@@ -169,7 +169,7 @@ class BackupClusterTest {
         engine.close();
 
         startAgent();
-        assertThat(engine.observe(TIMEOUT).eligibility().blockers())
+        assertThat(engine.observe(TIMEOUT).checks().blockers())
                 .singleElement()
                 .asString()
                 .contains("app-writes-1 has a different filter");
@@ -186,7 +186,7 @@ class BackupClusterTest {
         awaitMismatch("index app-writes-1 was deleted and created again");
 
         backup.documents.put("app-writes-1", 5_000);
-        await(observation -> observation.eligibility().blockers().isEmpty());
+        await(observation -> observation.checks().blockers().isEmpty());
     }
 
     @Test
@@ -199,20 +199,18 @@ class BackupClusterTest {
         awaitMismatch("index app-writes-1 does not map field note as text");
 
         backup.fields.put("app-writes-000002", dynamic);
-        await(observation -> observation.eligibility().blockers().isEmpty());
+        await(observation -> observation.checks().blockers().isEmpty());
     }
 
     private void followUntilVerified() throws EngineException {
         follow();
-        assertThat(await(observation -> observation.priority() > 0)
-                        .eligibility()
-                        .blockers())
+        assertThat(await(observation -> observation.priority() > 0).checks().blockers())
                 .isEmpty();
     }
 
     private void awaitMismatch(String difference) {
-        await(observation -> has(observation.eligibility().blockers(), ProblemCode.ES_INDEX_MISMATCH)
-                && observation.eligibility().blockers().toString().contains(difference));
+        await(observation -> has(observation.checks().blockers(), ProblemCode.ES_INDEX_MISMATCH)
+                && observation.checks().blockers().toString().contains(difference));
     }
 
     private static boolean has(List<Problem> problems, ProblemCode code) {

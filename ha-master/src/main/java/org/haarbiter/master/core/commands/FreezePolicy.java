@@ -83,9 +83,7 @@ final class FreezePolicy {
 
     private static boolean lacksVirtualIp(@Nullable ReceivedReport primary) {
         return primary != null
-                && Stream.concat(
-                                primary.report().problems().stream(),
-                                primary.report().eligibility().blockers().stream())
+                && Stream.concat(primary.report().problems().stream(), primary.report().checks().blockers().stream())
                         .anyMatch(problem -> problem.code() == ProblemCode.VIRTUAL_IP_UNAVAILABLE);
     }
 }

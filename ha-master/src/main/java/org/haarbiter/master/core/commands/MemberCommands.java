@@ -247,7 +247,7 @@ final class MemberCommands {
             return SwitchoverInitiator.rejectUnknownMember(group, command.member());
         }
         Problem unsupported =
-                lastReport == null ? null : lastReport.report().eligibility().unsupportedMode();
+                lastReport == null ? null : lastReport.report().checks().unsupportedMode();
         if (unsupported != null) {
             return CommandOutcome.rejected(command.member() + " cannot be managed: " + unsupported.text());
         }
@@ -304,7 +304,7 @@ final class MemberCommands {
         ReceivedReport donorReport = snapshot.reportOf(donor);
         String myisamTables = donorReport == null
                 ? null
-                : donorReport.report().eligibility().config().settings().get(ConfigSnapshot.UNCLONED_TABLES);
+                : donorReport.report().checks().config().settings().get(ConfigSnapshot.UNCLONED_TABLES);
         if (myisamTables != null) {
             return CommandOutcome.rejected("a clone of " + donor + " would omit the rows of MyISAM tables: "
                     + myisamTables + " (first, on " + group.primary() + ": ALTER TABLE ... ENGINE=InnoDB)");

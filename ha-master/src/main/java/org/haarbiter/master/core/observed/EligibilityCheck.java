@@ -75,7 +75,7 @@ public final class EligibilityCheck {
         ReceivedReport lastReport = snapshot.reports().get(member.name());
         return snapshot.adopted().policy().onNoSyncReplica() != NoSyncReplicaPolicy.BLOCK
                 && lastReport != null
-                && lastReport.report().eligibility().blockers().isEmpty()
+                && lastReport.report().checks().blockers().isEmpty()
                 && allReplicasRejectAccount(snapshot);
     }
 
@@ -85,8 +85,8 @@ public final class EligibilityCheck {
      */
     public static @Nullable String promotionBlocker(GroupSnapshot snapshot, Member member) {
         ReceivedReport lastReport = snapshot.reports().get(member.name());
-        if (lastReport != null && !lastReport.report().eligibility().blockers().isEmpty()) {
-            return lastReport.report().eligibility().blockers().get(0).text();
+        if (lastReport != null && !lastReport.report().checks().blockers().isEmpty()) {
+            return lastReport.report().checks().blockers().get(0).text();
         }
         ConnectivityFailure failure = connectivityFailure(snapshot, member.name());
         return failure == null ? null : "no replica could replicate from it: " + failure.reason();
@@ -150,7 +150,7 @@ public final class EligibilityCheck {
                 continue;
             }
             ConnectivityFailure otherFailure =
-                    lastReport.report().eligibility().connectivityFailures().get(name);
+                    lastReport.report().checks().connectivityFailures().get(name);
             boolean checked = snapshot.isInState(ServerState.RUNNING, other)
                     && snapshot.nowNanos() - lastReport.since().stateNanos() >= CONNECTIVITY_CHECK_NANOS;
             if (otherFailure == null && checked) {
@@ -172,7 +172,7 @@ public final class EligibilityCheck {
                 ? null
                 : lastReport
                         .report()
-                        .eligibility()
+                        .checks()
                         .connectivityFailures()
                         .get(snapshot.adopted().primary());
         boolean primaryFailed = snapshot.adopted().phase() instanceof Phase.Sealing
@@ -206,7 +206,7 @@ public final class EligibilityCheck {
                                     ? null
                                     : lastReport
                                             .report()
-                                            .eligibility()
+                                            .checks()
                                             .connectivityFailures()
                                             .get(group.primary());
                     return failure != null && failure.rejected();

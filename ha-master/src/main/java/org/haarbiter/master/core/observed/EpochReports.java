@@ -74,7 +74,7 @@ public final class EpochReports {
         MemberReport memberReport = heartbeat.report();
         AgentStamp agent =
                 agents.touch(memberReport.member(), memberReport.agentName(), () -> new AgentStamp(memberReport));
-        EpochStamp stamp = memberReport.peerLeaseStatus().stamp();
+        EpochStamp stamp = memberReport.agentStatus().stamp();
         boolean newer = stamp.isAfter(agent.stamp) && stamp.epoch() <= MAX_EPOCH;
         if (newer) {
             agent.stamp = stamp;

@@ -298,7 +298,7 @@ public record GroupSnapshot(
         boolean managed = false;
         for (ReceivedReport member : reports.values()) {
             MemberReport report = member.report();
-            if (report.acceptedEpoch() > 0 || report.peerLeaseStatus().stamp().epoch() > 0) {
+            if (report.acceptedEpoch() > 0 || report.agentStatus().stamp().epoch() > 0) {
                 managed = true;
             } else if (report.writable()) {
                 return false;

@@ -161,7 +161,7 @@ public final class HighWaterMarks {
             return received.received().covers(appliedSuffices ? mark.applied() : mark.received());
         }
         if (received.hasPriorPosition()) {
-            return !report.eligibility().prior().rolledBack() && !received.isBehind(mark.received());
+            return !report.data().prior().rolledBack() && !received.isBehind(mark.received());
         }
         // An empty server, or one that has loaded a file without an offset, has no position to compare.
         if (received.received().transactions() <= 1 || received.received().covers(mark.received())) {

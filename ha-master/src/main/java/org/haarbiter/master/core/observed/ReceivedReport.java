@@ -122,7 +122,7 @@ public record ReceivedReport(
                     report,
                     kind.parse(report.received()),
                     kind.parse(report.applied()),
-                    kind.parse(report.eligibility().purged()),
+                    kind.parse(report.data().purged()),
                     new Since(
                             arrivedNanos,
                             arrivedNanos,
@@ -151,11 +151,8 @@ public record ReceivedReport(
         boolean sameRequired = previousReport.requiredAcks() == report.requiredAcks() && sameInstance;
         boolean sameSource = sameInstance && Objects.equals(previousReport.source(), report.source());
         boolean sameKind = previousReport.protocol() == kind;
-        boolean samePurged = sameKind
-                && previousReport
-                        .eligibility()
-                        .purged()
-                        .equals(report.eligibility().purged());
+        boolean samePurged =
+                sameKind && previousReport.data().purged().equals(report.data().purged());
         boolean sameReceived = sameKind && previousReport.received().equals(report.received());
         boolean sameApplied = sameKind && previousReport.applied().equals(report.applied());
         Position received = sameReceived ? previous.received() : kind.parse(report.received());
@@ -165,7 +162,7 @@ public record ReceivedReport(
                 report.applied().equals(report.received())
                         ? received
                         : sameApplied ? previous.applied() : kind.parse(report.applied()),
-                samePurged ? previous.purged() : kind.parse(report.eligibility().purged()),
+                samePurged ? previous.purged() : kind.parse(report.data().purged()),
                 new Since(
                         samePurged ? previous.since().purgedNanos() : arrivedNanos,
                         previous.since().firstSeenNanos(),
@@ -199,8 +196,8 @@ public record ReceivedReport(
                                 : report.writableEpoch() == previousReport.writableEpoch()
                                         ? previous.since().writableNanos()
                                         : arrivedNanos,
-                        report.peerLeaseStatus().primaryUnreachableEpoch()
-                                        == previousReport.peerLeaseStatus().primaryUnreachableEpoch()
+                        report.agentStatus().primaryUnreachableEpoch()
+                                        == previousReport.agentStatus().primaryUnreachableEpoch()
                                 ? previous.since().primaryUnreachableNanos()
                                 : arrivedNanos,
                         previous.data().isTransferring() || data.isTransferring()
@@ -225,20 +222,20 @@ public record ReceivedReport(
 
     /** True if a restart has reset the server's position, and its agent knows the previous one. */
     public boolean hasPriorPosition() {
-        return !data.isComplete() && !report.eligibility().prior().position().isEmpty();
+        return !data.isComplete() && !report.data().prior().position().isEmpty();
     }
 
     /** The position to compare with other members' after a restart. */
     public Position comparablePosition() {
         return hasPriorPosition()
-                ? report.protocol().parse(report.eligibility().prior().position())
+                ? report.protocol().parse(report.data().prior().position())
                 : received;
     }
 
     /** True if the member's {@link #comparablePosition} is behind the given one by more than its agent's uncertainty. */
     public boolean isBehind(Position other) {
         return other.countAheadOf(comparablePosition())
-                > (hasPriorPosition() ? report.eligibility().prior().slack() : 0);
+                > (hasPriorPosition() ? report.data().prior().slack() : 0);
     }
 
     /**

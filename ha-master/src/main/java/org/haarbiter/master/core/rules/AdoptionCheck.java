@@ -89,7 +89,7 @@ public final class AdoptionCheck {
      */
     public static @Nullable Block unsupportedMember(GroupSnapshot snapshot) {
         for (ReceivedReport lastReport : snapshot.reports().values()) {
-            Problem unsupported = lastReport.report().eligibility().unsupportedMode();
+            Problem unsupported = lastReport.report().checks().unsupportedMode();
             if (unsupported != null) {
                 return new Block(
                         "not adopted: " + lastReport.report().member() + " cannot be managed: " + unsupported.message(),
@@ -120,7 +120,7 @@ public final class AdoptionCheck {
 
     /** The member's promotion blockers, without those about settings if changes of its settings are pending. */
     public static List<Problem> lastingBlockers(MemberReport report) {
-        return report.eligibility().blockers().stream()
+        return report.checks().blockers().stream()
                 .filter(blocker -> !hasPendingChanges(report) || !FIXED_BY_ADOPTION.contains(blocker.code()))
                 .toList();
     }
@@ -204,8 +204,7 @@ public final class AdoptionCheck {
         if (staleReason != null) {
             return new Block("not adopted: " + staleReason, namePrimaryRemedy(snapshot));
         }
-        List<Problem> blockers =
-                requester == null ? root.report().eligibility().blockers() : lastingBlockers(root.report());
+        List<Problem> blockers = requester == null ? root.report().checks().blockers() : lastingBlockers(root.report());
         if (!blockers.isEmpty()) {
             // After adoption its agent would have to fence it and enable writes, and it can do neither.
             return new Block(
@@ -329,7 +328,7 @@ public final class AdoptionCheck {
         if (outdated != null) {
             return outdated.stamp().groupId();
         }
-        long primaryGroupId = primary.peerLeaseStatus().stamp().groupId();
+        long primaryGroupId = primary.agentStatus().stamp().groupId();
         return primaryGroupId != 0
                 ? primaryGroupId
                 : EpochReports.newest(snapshot.epochs().stamps()).groupId();

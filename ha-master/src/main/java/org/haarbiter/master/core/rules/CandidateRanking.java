@@ -170,9 +170,9 @@ public final class CandidateRanking {
         return primary == null
                 || !lastReport
                         .report()
-                        .eligibility()
+                        .checks()
                         .config()
-                        .tooSmallFor(primary.report().eligibility().config());
+                        .tooSmallFor(primary.report().checks().config());
     }
 
     private static List<ReceivedReport> withOldestVersion(List<ReceivedReport> candidates) {

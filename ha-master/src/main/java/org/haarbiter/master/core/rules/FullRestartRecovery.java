@@ -34,7 +34,7 @@ final class FullRestartRecovery {
             return null;
         }
         boolean allSealed = sealed.size() == group.replicas().size();
-        long lostMillis = oldPrimary.report().eligibility().lostMillis();
+        long lostMillis = oldPrimary.report().data().lostMillis();
         if (PositionComparison.wasRolledBack(oldPrimary, sealed)) {
             return afterRollback(snapshot, sealing, oldPrimary, sealed);
         }
@@ -64,9 +64,9 @@ final class FullRestartRecovery {
             return null;
         }
         List<ReceivedReport> nonEmpty = sealed.stream()
-                .filter(lastReport -> !lastReport.report().eligibility().empty())
+                .filter(lastReport -> !lastReport.report().data().empty())
                 .toList();
-        if (oldPrimary.report().eligibility().empty()) {
+        if (oldPrimary.report().data().empty()) {
             List<ReceivedReport> eligible = nonEmpty.stream()
                     .filter(lastReport -> isElectable(snapshot, lastReport))
                     .toList();
@@ -134,8 +134,7 @@ final class FullRestartRecovery {
                                 group.primary() + " restarted with no data, and "
                                         + best.report().member()
                                         + " has the newest data that survived the restarts; it "
-                                        + describeLoss(
-                                                best.report().eligibility().lostMillis())));
+                                        + describeLoss(best.report().data().lostMillis())));
             }
         }
         return lostMillis > 0
@@ -162,10 +161,10 @@ final class FullRestartRecovery {
         Position needed = mark != null && bounded ? mark.received() : oldPrimary.comparablePosition();
         List<ReceivedReport> upToDate = sealed.stream()
                 .filter(lastReport -> CandidateFilter.isEligible(snapshot, lastReport, sealing)
-                        && !lastReport.report().eligibility().empty()
+                        && !lastReport.report().data().empty()
                         && !lastReport.data().lostAppliedTransactions()
                         && !lastReport.isBehind(needed)
-                        && (oldPrimary.report().eligibility().prior().rolledBack()
+                        && (oldPrimary.report().data().prior().rolledBack()
                                 || lastReport.comparablePosition().covers(oldPrimary.comparablePosition()))
                         && (!bounded || isWithinLimit(group.policy(), PositionComparison.lostMillis(lastReport)))
                         && sealed.stream()
@@ -194,15 +193,14 @@ final class FullRestartRecovery {
         Group group = snapshot.adopted();
         for (String member : group.members().keySet()) {
             ReceivedReport lastReport = snapshot.sealedReport(member);
-            if (lastReport == null || !lastReport.report().eligibility().empty()) {
+            if (lastReport == null || !lastReport.report().data().empty()) {
                 return member;
             }
         }
         for (String removed : group.history().membership().removed()) {
             ReceivedReport lastReport = snapshot.reportOf(removed);
             boolean mayReturn = lastReport == null && snapshot.phaseNanos() < RestoreCheck.RESTART_WINDOW_NANOS;
-            if (mayReturn
-                    || (lastReport != null && !lastReport.report().eligibility().empty())) {
+            if (mayReturn || (lastReport != null && !lastReport.report().data().empty())) {
                 return removed + ", which was removed,";
             }
         }
@@ -216,12 +214,12 @@ final class FullRestartRecovery {
     private static @Nullable ReceivedReport survivorPossiblyAhead(
             GroupSnapshot snapshot, ReceivedReport restarted, List<ReceivedReport> eligible) {
         if (snapshot.adopted().durability() != Durability.BOUNDED
-                || restarted.report().eligibility().lostMillis() < 0) {
+                || restarted.report().data().lostMillis() < 0) {
             return null;
         }
         return eligible.stream()
-                .filter(other -> other.data().isComplete()
-                        && other.report().eligibility().lostMillis() < 0)
+                .filter(other ->
+                        other.data().isComplete() && other.report().data().lostMillis() < 0)
                 .filter(other -> !restarted.received().covers(other.received()))
                 .findFirst()
                 .orElse(null);
@@ -248,7 +246,7 @@ final class FullRestartRecovery {
     private static boolean supersedes(GroupSnapshot snapshot, ReceivedReport replica, ReceivedReport oldPrimary) {
         return isElectable(snapshot, replica)
                 && keptRunning(snapshot, replica)
-                && (oldPrimary.report().eligibility().lostMillis() != 0
+                && (oldPrimary.report().data().lostMillis() != 0
                         || CandidateFilter.excludedOnlyByPolicy(snapshot, List.of(replica))
                                 .isEmpty());
     }

@@ -357,7 +357,7 @@ public final class GoalPlanner {
      * accepts. It needs the full one to outlast a leader election without peer leases.
      */
     static long steadyLeaseMillis(Group group, MemberReport primary, RuleSettings settings) {
-        long requested = primary.peerLeaseStatus().requestedLeaseMillis();
+        long requested = primary.agentStatus().requestedLeaseMillis();
         boolean shortened =
                 requested > 0 && !group.isLosslessByAcks() && settings.onQuorumLoss() == QuorumLossPolicy.PEER_LEASE;
         return shortened ? Math.min(requested, settings.leaseMillis()) : settings.leaseMillis();

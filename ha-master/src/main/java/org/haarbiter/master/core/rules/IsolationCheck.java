@@ -47,6 +47,6 @@ final class IsolationCheck {
     }
 
     static @Nullable ConnectivityFailure connectFailure(Group group, MemberReport replica) {
-        return replica.eligibility().connectivityFailures().get(group.primary());
+        return replica.checks().connectivityFailures().get(group.primary());
     }
 }

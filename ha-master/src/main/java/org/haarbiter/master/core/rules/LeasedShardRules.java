@@ -125,7 +125,7 @@ final class LeasedShardRules {
     /** Why the candidate of a failed election must not be promoted by stronger means; null if it may. */
     private static @Nullable String escalationBlocker(
             GroupSnapshot snapshot, Phase.Electing electing, ReceivedReport candidate) {
-        List<Problem> blockers = candidate.report().eligibility().blockers();
+        List<Problem> blockers = candidate.report().checks().blockers();
         if (!blockers.isEmpty()) {
             return "it cannot be promoted: " + blockers.get(0).text();
         }

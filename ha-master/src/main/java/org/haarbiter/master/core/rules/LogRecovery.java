@@ -6,7 +6,6 @@ import java.util.TreeSet;
 import java.util.stream.Collectors;
 import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.Goal;
-import org.haarbiter.common.model.PeerLeaseStatus;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.TargetRole;
 import org.haarbiter.master.core.observed.EpochReports;
@@ -184,11 +183,11 @@ public final class LogRecovery {
         }
         if (target.report().writableEpoch() == 0) {
             for (ReceivedReport lastReport : snapshot.reports().values()) {
-                PeerLeaseStatus peerLeaseStatus = lastReport.report().peerLeaseStatus();
+
                 boolean grantedToTarget = isRequestingPeerLease(target)
-                        && peerLeaseStatus.stamp().primary().equals(name);
+                        && lastReport.report().agentStatus().stamp().primary().equals(name);
                 if (snapshot.isFresh(lastReport.report().member())
-                        && peerLeaseStatus.leaseGranted()
+                        && lastReport.report().peerLeaseStatus().leaseGranted()
                         && !grantedToTarget) {
                     return "a lease that the agent of " + lastReport.report().member()
                             + " granted to a primary may still be valid";

@@ -187,7 +187,7 @@ final class LosslessProof {
                 continue;
             }
             ReceivedReport lastReport = snapshot.sealedReport(member.name());
-            if (lastReport == null || lastReport.report().eligibility().empty()) {
+            if (lastReport == null || lastReport.report().data().empty()) {
                 return null;
             }
             if (lastReport.mayBeClone(snapshot.adopted())) {

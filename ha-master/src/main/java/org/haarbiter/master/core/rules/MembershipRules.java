@@ -252,7 +252,7 @@ final class MembershipRules {
                 waitReason = report.member() + " must be restarted with its new settings first";
                 continue;
             }
-            Problem unsupported = report.eligibility().unsupportedMode();
+            Problem unsupported = report.checks().unsupportedMode();
             if (unsupported != null) {
                 waitReason = report.member() + " cannot be managed: " + unsupported.text();
                 continue;

@@ -91,7 +91,7 @@ final class PositionComparison {
     static boolean wasRolledBack(ReceivedReport oldPrimary, List<ReceivedReport> sealed) {
         return (oldPrimary.data().lostAppliedTransactions()
                         && (oldPrimary.hasPriorPosition()
-                                || oldPrimary.report().eligibility().lostMillis() >= 0))
+                                || oldPrimary.report().data().lostMillis() >= 0))
                 || isBehindAnother(oldPrimary, sealed);
     }
 
@@ -115,9 +115,8 @@ final class PositionComparison {
     }
 
     static long lostMillis(ReceivedReport lastReport) {
-        long lossMillis = lastReport.data().isComplete()
-                ? 0
-                : lastReport.report().eligibility().lostMillis();
+        long lossMillis =
+                lastReport.data().isComplete() ? 0 : lastReport.report().data().lostMillis();
         return lossMillis < 0 ? Long.MAX_VALUE : lossMillis;
     }
 }

@@ -101,7 +101,7 @@ final class PrimaryUnreachableRule {
             ReceivedReport lastReport = snapshot.reportOf(replica.name());
             // A later heartbeat shows that the primary is only cut off from its replicas: see IsolatedPrimaryRule.
             if (lastReport != null
-                    && lastReport.report().peerLeaseStatus().primaryUnreachableEpoch() == group.epoch()
+                    && lastReport.report().agentStatus().primaryUnreachableEpoch() == group.epoch()
                     && lastReport.since().primaryUnreachableNanos() > primaryReport.arrivedNanos()) {
                 reporters.add(replica.name());
             }

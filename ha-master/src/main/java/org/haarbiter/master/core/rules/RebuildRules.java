@@ -148,7 +148,7 @@ public final class RebuildRules {
         if (lastReport.addressDiffers(member)) {
             return "it reports from the unconfirmed address " + report.address() + " and may be a clone";
         }
-        if (report.eligibility().unsupportedMode() != null) {
+        if (report.checks().unsupportedMode() != null) {
             return "its server cannot be managed";
         }
         if (validity == DataValidity.REBUILD_INTERRUPTED) {
@@ -295,11 +295,11 @@ public final class RebuildRules {
         MemberReport report = donorReport.report();
         if (!snapshot.isFresh(donor.name())
                 || isInMaintenance(group, donor)
-                || report.eligibility().config().settings().containsKey(ConfigSnapshot.UNCLONED_TABLES)
+                || report.checks().config().settings().containsKey(ConfigSnapshot.UNCLONED_TABLES)
                 || find(report, ProblemCode.BACKUP_PORT_UNAVAILABLE) != null
                 || Objects.requireNonNull(snapshot.reportOf(recipient.name()))
                         .report()
-                        .eligibility()
+                        .checks()
                         .connectivityFailures()
                         .containsKey(donor.name())) {
             return false;

@@ -154,7 +154,7 @@ record RedisClusterSnapshot(GroupSnapshot own, int primaries, List<GroupSnapshot
             return primary + " has not reported to this master, so it may have been migrating a slot";
         }
         // For example, it would not restart fenced.
-        List<Problem> blockers = lastReport.report().eligibility().blockers();
+        List<Problem> blockers = lastReport.report().checks().blockers();
         return blockers.isEmpty()
                 ? migrationBlocker(shard)
                 : primary + " has last reported a problem: " + blockers.get(0).message();

@@ -109,7 +109,7 @@ record Selection(GroupSnapshot snapshot, Phase.Sealing sealing, List<ReceivedRep
         MemberReport report = candidate.report();
         return sealing.acceptDataLoss()
                         && !report.applying()
-                        && report.eligibility().blockers().stream()
+                        && report.checks().blockers().stream()
                                 .anyMatch(blocker -> blocker.code() != ProblemCode.VIRTUAL_IP_UNAVAILABLE)
                 ? candidate.applied()
                 : candidate.received();

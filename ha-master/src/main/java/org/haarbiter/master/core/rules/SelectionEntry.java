@@ -35,8 +35,7 @@ final class SelectionEntry {
         boolean primaryKeepsAll = candidate.report().member().equals(group.primary())
                 && targetPosition.covers(candidate.received())
                 && !(group.protocol().gtidBased() && candidate.wasRestarted(group))
-                && (candidate.data().isComplete()
-                        || candidate.report().eligibility().lostMillis() == 0);
+                && (candidate.data().isComplete() || candidate.report().data().lostMillis() == 0);
         if (primaryKeepsAll || group.phase() instanceof Phase.Draining) {
             group.replicas().forEach(m -> compatible.add(m.name()));
         } else {

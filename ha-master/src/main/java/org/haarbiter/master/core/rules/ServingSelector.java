@@ -77,7 +77,7 @@ public final class ServingSelector {
         }
         if (group.isOutOfService(member)
                 || lastReport.hasMovedFrom(group.member(member))
-                || lastReport.report().eligibility().rejectsReads()) {
+                || lastReport.report().checks().rejectsReads()) {
             return false;
         }
         boolean replicates =

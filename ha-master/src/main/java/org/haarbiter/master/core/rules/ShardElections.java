@@ -68,7 +68,7 @@ public final class ShardElections {
             return candidate + " is not a running replica of "
                     + snapshot.adopted().primary();
         }
-        List<Problem> blockers = lastReport.report().eligibility().blockers();
+        List<Problem> blockers = lastReport.report().checks().blockers();
         return blockers.isEmpty()
                 ? RedisClusterSnapshot.migrationBlocker(snapshot)
                 : candidate + " cannot be promoted: " + blockers.get(0).text();
@@ -139,7 +139,7 @@ public final class ShardElections {
             return named || mostAdvanced;
         }
         return mostAdvanced
-                && replica.report().eligibility().blockers().isEmpty()
+                && replica.report().checks().blockers().isEmpty()
                 && (named
                         || EligibilityCheck.ineligibleReason(
                                         snapshot, snapshot.adopted().member(name))

@@ -30,7 +30,7 @@ final class StalledPromotion {
         if (candidate == null || snapshot.writableSinceNanos() != Long.MAX_VALUE) {
             return new Block(message);
         }
-        List<Problem> blockers = candidate.report().eligibility().blockers();
+        List<Problem> blockers = candidate.report().checks().blockers();
         long stalledNanos = snapshot.stalledNanos();
         if (stalledNanos < (blockers.isEmpty() ? GRACE_NANOS : BLOCKED_GRACE_NANOS)) {
             return new Block(message);

@@ -70,7 +70,7 @@ public final class TransitionEffects {
                 && transition.purpose() == Purpose.RELEASE
                 && (transition.restarted().contains(candidate)
                         || (report != null
-                                && !report.report().eligibility().blockers().isEmpty()));
+                                && !report.report().checks().blockers().isEmpty()));
     }
 
     /**

@@ -211,7 +211,7 @@ public final class TransitionMembers {
     /** True if the member, which must have reported, lags on purpose. */
     public boolean isDelayed(String member) {
         MemberReport report = report(member);
-        return Stream.concat(report.problems().stream(), report.eligibility().blockers().stream())
+        return Stream.concat(report.problems().stream(), report.checks().blockers().stream())
                 .anyMatch(problem -> problem.code() == ProblemCode.DELAYED_REPLICA);
     }
 }

@@ -120,8 +120,7 @@ class ElasticsearchEngineIT {
                 assertThat(node.request("PUT", index, "{\"index.blocks.read\":true}")
                                 .isSuccess())
                         .isTrue();
-                assertThat(await(engine, obs -> obs.eligibility().rejectsReads())
-                                .detail())
+                assertThat(await(engine, obs -> obs.checks().rejectsReads()).detail())
                         .contains("has a block: index read");
                 assertThat(node.request("PUT", index, "{\"index.blocks.read\":null}")
                                 .isSuccess())
@@ -129,7 +128,7 @@ class ElasticsearchEngineIT {
                 await(
                         engine,
                         obs -> obs.state() == ServerState.RUNNING
-                                && !obs.eligibility().rejectsReads());
+                                && !obs.checks().rejectsReads());
                 putSettings(node, "\"cluster.blocks.read_only_allow_delete\":true");
 
                 engine.fence(COMMAND_TIMEOUT, GracePeriod.NONE);
@@ -202,22 +201,22 @@ class ElasticsearchEngineIT {
                 requestOk(primary, "PUT", "/" + ROLLED_OVER + "/_mapping", cityMapping);
                 awaitMismatch(engine, ROLLED_OVER + " does not map field address");
                 requestOk(backup, "PUT", "/" + ROLLED_OVER + "/_mapping", cityMapping);
-                await(engine, obs -> obs.eligibility().blockers().isEmpty());
+                await(engine, obs -> obs.checks().blockers().isEmpty());
                 requestOk(primary, "PUT", "/" + ROLLED_OVER + "/_doc/lost", "{}");
                 requestOk(backup, "DELETE", "/" + ROLLED_OVER, "");
                 requestOk(backup, "PUT", "/" + ROLLED_OVER, ROLLED_OVER_BODY);
                 requestOk(backup, "PUT", "/" + ROLLED_OVER + "/_mapping", cityMapping);
                 awaitMismatch(engine, ROLLED_OVER + " was deleted and created again");
                 requestOk(primary, "DELETE", "/" + ROLLED_OVER + "/_doc/lost", "");
-                await(engine, obs -> obs.eligibility().blockers().isEmpty());
+                await(engine, obs -> obs.checks().blockers().isEmpty());
 
                 requestOk(
                         backup,
                         "PUT",
                         "/" + ROLLED_OVER + "/_settings",
                         "{\"index.translog.durability\":\"async\",\"index.translog.sync_interval\":\"10m\"}");
-                assertThat(await(engine, obs -> !obs.eligibility().blockers().isEmpty())
-                                .eligibility()
+                assertThat(await(engine, obs -> !obs.checks().blockers().isEmpty())
+                                .checks()
                                 .blockers())
                         .singleElement()
                         .returns(ProblemCode.UNSAFE_SERVER_SETTING, Problem::code)
@@ -256,7 +255,7 @@ class ElasticsearchEngineIT {
     private static void awaitMismatch(Engine engine, String difference) {
         await(
                 engine,
-                obs -> obs.eligibility().blockers().stream()
+                obs -> obs.checks().blockers().stream()
                         .anyMatch(problem -> problem.code() == ProblemCode.ES_INDEX_MISMATCH
                                 && problem.message().contains(difference)));
     }

@@ -326,7 +326,7 @@ class MariadbEngineIT extends SqlContract {
             // server exits would restart it.
             node.await(
                     "the configuration",
-                    obs -> !obs.eligibility().config().settings().isEmpty());
+                    obs -> !obs.checks().config().settings().isEmpty());
             switch (exitMode) {
                 case "crash" -> process.destroyForcibly();
                 case "kill" -> node.engine.kill();
@@ -370,7 +370,7 @@ class MariadbEngineIT extends SqlContract {
 
         Observation observation = nodes.get(0).awaitState(ServerState.RUNNING);
 
-        assertThat(observation.eligibility().blockers())
+        assertThat(observation.checks().blockers())
                 .containsExactly(Problem.critical(ProblemCode.SERVER_MODE_UNSUPPORTED, sentence, ""));
         assertThat(observation.problems()).isEmpty();
     }
@@ -451,7 +451,7 @@ class MariadbEngineIT extends SqlContract {
         EngineNode<SqlServer> node = nodes.get(0);
         node.engine.promote(new PromoteRequest(1, "", 0), () -> true, EngineNode.TIMEOUT);
         node.server.executeAsRoot("SET GLOBAL event_scheduler=ON");
-        node.await("the first checks", obs -> !obs.eligibility().config().equals(ConfigSnapshot.UNKNOWN));
+        node.await("the first checks", obs -> !obs.checks().config().equals(ConfigSnapshot.UNKNOWN));
 
         node.engine.drain(EngineNode.TIMEOUT);
         assertThat(query(node, "SELECT @@global.event_scheduler")).isEqualTo("OFF");
@@ -536,7 +536,7 @@ class MariadbEngineIT extends SqlContract {
         replica.await("the restarted server", obs -> obs.state() == ServerState.RUNNING);
         replica.engine.seal(EngineNode.TIMEOUT);
         Observation sealed = replica.await("all rows", obs -> rows(replica).size() == 3);
-        assertThat(sealed.eligibility().lostMillis()).isZero();
+        assertThat(sealed.data().lostMillis()).isZero();
         replica.engine.promote(new PromoteRequest(2, sealed.received(), 0), () -> true, EngineNode.TIMEOUT);
         replica.write(4);
         assertThat(rows(replica)).containsExactlyInAnyOrder(1L, 2L, 3L, 4L);
@@ -546,7 +546,7 @@ class MariadbEngineIT extends SqlContract {
         source.await("the old source", obs -> obs.state() == ServerState.RUNNING);
         source.engine.follow(new FollowRequest(replica.server.address(), true), EngineNode.TIMEOUT);
         source.await("the later writes", obs -> rows(source).contains(4L));
-        assertThat(source.probe().eligibility().lostMillis()).isEqualTo(-1);
+        assertThat(source.probe().data().lostMillis()).isEqualTo(-1);
     }
 
     /**

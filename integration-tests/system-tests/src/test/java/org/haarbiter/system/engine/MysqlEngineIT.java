@@ -322,8 +322,7 @@ class MysqlEngineIT extends SqlContract {
                 "SET GLOBAL super_read_only=1");
         applyRemedy(
                 replica.server, awaitBlocker(replica, ProblemCode.SEMI_SYNC_PLUGIN_MISSING, "rpl_semi_sync_source"));
-        replica.await(
-                "no promotion blocker", obs -> obs.eligibility().blockers().isEmpty());
+        replica.await("no promotion blocker", obs -> obs.checks().blockers().isEmpty());
         primary.server.kill9();
         replica.engine.seal(EngineNode.TIMEOUT);
         replica.engine.promote(new PromoteRequest(2, replica.probe().received(), 1), () -> true, EngineNode.TIMEOUT);
@@ -338,7 +337,7 @@ class MysqlEngineIT extends SqlContract {
         replica.server.executeAsRoot("SET GLOBAL event_scheduler=OFF");
         nodes.get(0).server.executeAsRoot("CREATE EVENT app.tick ON SCHEDULE EVERY 1 HOUR DO DELETE FROM app.writes");
         replica.server.executeAsRoot("SET GLOBAL offline_mode=1", "ALTER INSTANCE DISABLE INNODB REDO_LOG");
-        replica.await("reads are rejected", obs -> obs.eligibility().rejectsReads());
+        replica.await("reads are rejected", obs -> obs.checks().rejectsReads());
         applyRemedy(replica.server, awaitProblem(replica, ProblemCode.EVENTS_NOT_RUNNING, "event_scheduler is OFF"));
         applyRemedy(replica.server, awaitProblem(replica, ProblemCode.OFFLINE_MODE_ENABLED, "root"));
         applyRemedy(replica.server, awaitProblem(replica, ProblemCode.UNSAFE_SERVER_SETTING, "redo log"));
@@ -346,7 +345,7 @@ class MysqlEngineIT extends SqlContract {
                 "no problem",
                 obs -> obs.problems().stream()
                                 .allMatch(problem -> problem.message().contains("would stay disabled"))
-                        && !obs.eligibility().rejectsReads());
+                        && !obs.checks().rejectsReads());
     }
 
     @Override

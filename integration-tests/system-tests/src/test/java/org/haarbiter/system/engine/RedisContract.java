@@ -597,8 +597,8 @@ abstract class RedisContract extends EngineContract<RedisServer> {
     static ConfigSnapshot awaitConfig(EngineNode<RedisServer> node) throws Exception {
         return node.await(
                         "a configuration snapshot",
-                        obs -> !obs.eligibility().config().settings().isEmpty())
-                .eligibility()
+                        obs -> !obs.checks().config().settings().isEmpty())
+                .checks()
                 .config();
     }
 
@@ -619,17 +619,17 @@ abstract class RedisContract extends EngineContract<RedisServer> {
         nodes.get(0).engine.promote(new PromoteRequest(1, "", 0), () -> true, EngineNode.TIMEOUT);
         Observation intact = writeAndRestartReplica(1);
         assertThat(nodes.get(1).rows()).contains(1L, 2L);
-        assertThat(intact.eligibility().lostMillis()).isZero();
+        assertThat(intact.data().lostMillis()).isZero();
         assertThat(intact.problems()).isEmpty();
 
         nodes.get(1).server.changeSetting(RedisServer.DEFAULT_USER_ACL, "user default off");
         Observation after = writeAndRestartReplica(3);
         boolean kept = nodes.get(1).rows().containsAll(Set.of(3L, 4L));
-        assertThat(after.eligibility().lostMillis()).isEqualTo(kept ? 0 : -1);
+        assertThat(after.data().lostMillis()).isEqualTo(kept ? 0 : -1);
         Observation checked = nodes.get(1)
                 .await(
                         "a configuration snapshot",
-                        obs -> !obs.eligibility().config().settings().isEmpty());
+                        obs -> !obs.checks().config().settings().isEmpty());
         assertThat(checked.priority()).isEqualTo(kept ? Observation.DEFAULT_PRIORITY : Observation.LAST_PRIORITY);
         assertThat(checked.problems().stream()
                         .filter(problem -> problem.code() == ProblemCode.REDIS_AOF_DROPS_TRANSACTIONS))
@@ -677,9 +677,9 @@ abstract class RedisContract extends EngineContract<RedisServer> {
         Observation restarted = node.await(
                 "a restart",
                 obs -> !obs.instance().equals(before.instance())
-                        && !obs.eligibility().prior().position().isEmpty());
-        assertThat(restarted.eligibility().prior().position()).isEqualTo(before.received());
-        assertThat(restarted.eligibility().prior().rolledBack()).isFalse();
+                        && !obs.data().prior().position().isEmpty());
+        assertThat(restarted.data().prior().position()).isEqualTo(before.received());
+        assertThat(restarted.data().prior().rolledBack()).isFalse();
 
         server.kill9();
         server.awaitExit(EngineNode.TIMEOUT);
@@ -687,8 +687,8 @@ abstract class RedisContract extends EngineContract<RedisServer> {
         Files.move(backup, aofDir);
         server.start();
         Observation restored =
-                node.await("the restore", obs -> obs.eligibility().prior().rolledBack());
-        assertThat(restored.eligibility().prior().position()).isEqualTo(before.received());
+                node.await("the restore", obs -> obs.data().prior().rolledBack());
+        assertThat(restored.data().prior().position()).isEqualTo(before.received());
     }
 
     private void startReplication() throws Exception {

@@ -172,8 +172,8 @@ class RedisEngineIT extends RedisContract {
         nodes.add(newAgent);
         assertThat(newAgent.await(
                                 "promotion blockers",
-                                o -> !o.eligibility().blockers().isEmpty())
-                        .eligibility()
+                                o -> !o.checks().blockers().isEmpty())
+                        .checks()
                         .blockers())
                 .allMatch(problem -> problem.code() == ProblemCode.MISSING_PRIVILEGES)
                 .satisfiesExactly(
@@ -204,7 +204,7 @@ class RedisEngineIT extends RedisContract {
                 .returns(ProblemCode.REDIS_REPLICATION_AUTH, Problem::code)
                 .asString()
                 .contains("ACL SETUSER " + user + " +psync +replconf");
-        assertThat(newAgent.probe().eligibility().blockers()).isEmpty();
+        assertThat(newAgent.probe().checks().blockers()).isEmpty();
     }
 
     /** These states are common after manual maintenance, and cause trouble only at the next restart. */
@@ -322,7 +322,7 @@ class RedisEngineIT extends RedisContract {
         server.restart();
         server.awaitReady(EngineNode.TIMEOUT);
         nodes.add(newNode(server, TestAccount.AGENT.password()));
-        assertThat(nodes.get(0).awaitState(ServerState.RUNNING).eligibility().unsupportedMode())
+        assertThat(nodes.get(0).awaitState(ServerState.RUNNING).checks().unsupportedMode())
                 .asString()
                 .contains("Redis Cluster");
     }

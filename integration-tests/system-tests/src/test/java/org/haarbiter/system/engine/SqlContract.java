@@ -299,7 +299,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
 
     /** Waits for a promotion blocker of this code whose message names the value. */
     static Problem awaitBlocker(EngineNode<SqlServer> node, ProblemCode code, String value) {
-        return awaitIn(node, obs -> obs.eligibility().blockers(), code, value);
+        return awaitIn(node, obs -> obs.checks().blockers(), code, value);
     }
 
     private static Problem awaitIn(
@@ -389,7 +389,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         startLosslessGroup(2);
         EngineNode<SqlServer> primary = nodes.get(0);
         EngineNode<SqlServer> replica = nodes.get(1);
-        assertThat(replica.probe().eligibility().blockers()).isEmpty();
+        assertThat(replica.probe().checks().blockers()).isEmpty();
         for (Misconfiguration misconfig : misconfigurations()) {
             replica.server.executeAsRoot(misconfig.applySql().toArray(new String[0]));
         }
@@ -401,8 +401,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         for (Misconfiguration misconfig : misconfigurations()) {
             replica.server.executeAsRoot(misconfig.revertSql().toArray(new String[0]));
         }
-        replica.await(
-                "no promotion blocker", obs -> obs.eligibility().blockers().isEmpty());
+        replica.await("no promotion blocker", obs -> obs.checks().blockers().isEmpty());
 
         executeWithoutBinlog(replica.server, "INSERT INTO app.writes VALUES (901)");
         // After this many replication restarts, MariaDB may need the agent's workaround, which runs only during probes.
@@ -416,13 +415,12 @@ abstract class SqlContract extends EngineContract<SqlServer> {
                 .hasSizeLessThanOrEqualTo(MAX_PROBLEM_LENGTH);
         executeWithoutBinlog(replica.server, "DELETE FROM app.writes WHERE id=901");
         replica.server.executeAsRoot(startApplierSql());
-        replica.await(
-                "no promotion blocker", obs -> obs.eligibility().blockers().isEmpty());
+        replica.await("no promotion blocker", obs -> obs.checks().blockers().isEmpty());
 
         // On the current primary this is a problem, not a promotion blocker.
         primary.server.executeAsRoot("SET GLOBAL binlog_format=STATEMENT");
         awaitProblem(primary, ProblemCode.BINLOG_FORMAT_NOT_ROW, "STATEMENT");
-        assertThat(primary.probe().eligibility().blockers()).isEmpty();
+        assertThat(primary.probe().checks().blockers()).isEmpty();
     }
 
     /**
@@ -489,7 +487,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         nodes.replaceAll(previous -> new EngineNode<>(
                 previous.server, newEngine(previous.server, TestAccount.AGENT.password()), clientFactory()));
         for (EngineNode<SqlServer> node : nodes) {
-            node.await("the first checks", obs -> !obs.eligibility().config().equals(ConfigSnapshot.UNKNOWN));
+            node.await("the first checks", obs -> !obs.checks().config().equals(ConfigSnapshot.UNKNOWN));
         }
         // Only a later round of housekeeping, which knows the agent's privileges, can report this.
         nodes.forEach(node -> execute(node, "SET GLOBAL binlog_format=MIXED"));
@@ -893,12 +891,10 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         assertThat(problems)
                 .map(Problem::toString)
                 .noneMatch(text -> text.contains("'app'") || text.contains("'root'"));
-        ConfigSnapshot primaryConfig = primaryNode.probe().eligibility().config();
+        ConfigSnapshot primaryConfig = primaryNode.probe().checks().config();
         nodes.get(1)
-                .await(
-                        "the accounts",
-                        obs -> !obs.eligibility().config().accounts().isEmpty());
-        List<Problem> differences = nodes.get(1).probe().eligibility().config().differences(primaryConfig, "one");
+                .await("the accounts", obs -> !obs.checks().config().accounts().isEmpty());
+        List<Problem> differences = nodes.get(1).probe().checks().config().differences(primaryConfig, "one");
         assertThat(differences)
                 .anyMatch(matching(ProblemCode.ACCOUNT_DRIFT, Severity.WARNING, ": guest@%, shop@%, teller@%."))
                 .anyMatch(matching(ProblemCode.SCHEMA_DRIFT, Severity.WARNING, "tables in app "))
@@ -1325,7 +1321,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         startNodes(2);
         EngineNode<SqlServer> source = nodes.get(0);
         EngineNode<SqlServer> replica = nodes.get(1);
-        assertThat(replica.probe().eligibility().empty()).isTrue();
+        assertThat(replica.probe().data().empty()).isTrue();
         source.engine.promote(new PromoteRequest(1, "", 0), () -> true, EngineNode.TIMEOUT);
         source.write(1);
         source.server.executeAsRoot("FLUSH BINARY LOGS");
@@ -1337,10 +1333,10 @@ abstract class SqlContract extends EngineContract<SqlServer> {
                             source.server.executeAsRoot("PURGE BINARY LOGS BEFORE NOW() + INTERVAL 1 DAY");
                             return source.probe();
                         },
-                        probed -> !probed.eligibility().purged().isEmpty());
-        assertThat(obs.eligibility().empty()).isFalse();
+                        probed -> !probed.data().purged().isEmpty());
+        assertThat(obs.data().empty()).isFalse();
         assertThat(position(replica, replica.probe().received())
-                        .canResumeFrom(position(source, obs.eligibility().purged())))
+                        .canResumeFrom(position(source, obs.data().purged())))
                 .isFalse();
         replica.engine.follow(new FollowRequest(source.server.address(), true), EngineNode.TIMEOUT);
         awaitBlocker(

@@ -10,8 +10,8 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.haarbiter.common.model.AckStatus;
-import org.haarbiter.common.model.DataValidity;
-import org.haarbiter.common.model.Eligibility;
+import org.haarbiter.common.model.AgentStatus;
+import org.haarbiter.common.model.CheckResults;
 import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.Heartbeat;
@@ -24,6 +24,7 @@ import org.haarbiter.common.model.ReplicationStatus;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ServerStatus;
 import org.haarbiter.common.model.TargetRole;
+import org.haarbiter.common.model.VirtualIpStatus;
 import org.haarbiter.common.model.WatchdogStatus;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.settings.Timing;
@@ -243,14 +244,17 @@ public final class FakeAgent implements LinkClientListener {
                         writablePrimary || role == TargetRole.OBSERVE ? 0 : epoch,
                         writablePrimary ? epoch : 0),
                 new AckStatus(writable ? replicas - groupState.lostMembers.size() : 0, requiredAcks, 0),
-                new MemberReport.DataStatus(true, DataValidity.VALID, "", false),
+                MemberReport.DataStatus.COMPLETE,
                 100,
-                new PeerLeaseStatus(
-                        new HostPort(identity.address().host(), 7401), peers, epoch, false, -1, stamp, 0, 0),
+                new PeerLeaseStatus(new HostPort(identity.address().host(), 7401), peers, epoch, false, -1),
+                new AgentStatus(stamp, 0, 0),
                 new WatchdogStatus(WatchdogStatus.Kind.ALWAYS, 500),
                 null,
                 List.of(),
-                Eligibility.UNKNOWN);
+                List.of(),
+                CheckResults.NONE,
+                null,
+                VirtualIpStatus.NONE);
     }
 
     @Override

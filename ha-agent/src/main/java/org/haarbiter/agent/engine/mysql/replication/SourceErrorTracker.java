@@ -1,10 +1,9 @@
 package org.haarbiter.agent.engine.mysql.replication;
 
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
 import java.util.Set;
-import org.haarbiter.common.model.Eligibility;
+import org.haarbiter.common.model.CheckResults;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
@@ -42,15 +41,9 @@ public final class SourceErrorTracker {
                 : status;
     }
 
-    /**
-     * The server's eligibility, given its positions and its last error.
-     *
-     * @param base the eligibility from the other checks
-     * @param lostMillis as {@link Eligibility#lostMillis}
-     */
-    public static Eligibility eligibility(
-            ProbeResult probe, @Nullable ReplicaStatus status, Eligibility base, long lostMillis) {
-        List<Problem> blockers = new ArrayList<>(base.blockers());
+    /** Adds a promotion blocker if the replica's last error says that its source has purged what it needs. */
+    public static CheckResults withPurgeBlocker(CheckResults checks, @Nullable ReplicaStatus status) {
+        List<Problem> blockers = new ArrayList<>(checks.blockers());
         if (status != null
                 && BINLOG_READ_ERRORS.contains(status.receiverErrno())
                 && status.receiverError().contains("purged")
@@ -60,14 +53,6 @@ public final class SourceErrorTracker {
                     "The replica is missing transactions that " + status.source() + " has purged.",
                     "Rebuild the member with hactl rebuild."));
         }
-        return new Eligibility(
-                        blockers,
-                        Collections.emptySortedMap(),
-                        probe.purged(),
-                        lostMillis,
-                        probe.applied().isEmpty()
-                                && (status == null || status.received().isEmpty()))
-                .withRejectsReads(base.rejectsReads())
-                .withConfig(base.config());
+        return checks.withBlockers(blockers);
     }
 }

@@ -89,7 +89,7 @@ public final class MariadbRelayLogRecovery {
     }
 
     /**
-     * {@link org.haarbiter.common.model.Eligibility#lostMillis} of the current server process: 0 if the server was a
+     * {@link org.haarbiter.agent.engine.ObservedData#lostMillis} of the current server process: 0 if the server was a
      * replica and its logs are complete.
      */
     public long lostMillis() {

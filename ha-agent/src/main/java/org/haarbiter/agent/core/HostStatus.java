@@ -1,0 +1,39 @@
+package org.haarbiter.agent.core;
+
+import java.util.Collections;
+import java.util.List;
+import java.util.SortedMap;
+import org.haarbiter.common.model.ConnectivityFailure;
+import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.PreparationStatus;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ResourceUsage;
+import org.haarbiter.common.model.VirtualIpStatus;
+import org.haarbiter.common.model.WatchdogStatus;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The parts of a {@link MemberReport} that the agent's daemon determines outside the core and the engine's probes.
+ *
+ * @param connectivityFailures the members that the server could not replicate from, by name
+ * @param blockers promotion blockers in addition to the engine's
+ * @param problems problems in addition to those of the engine and the core
+ */
+public record HostStatus(
+        WatchdogStatus watchdog,
+        List<ResourceUsage> usage,
+        @Nullable PreparationStatus preparation,
+        VirtualIpStatus virtualIps,
+        SortedMap<String, ConnectivityFailure> connectivityFailures,
+        List<Problem> blockers,
+        List<Problem> problems) {
+    /** Adds nothing to a report. */
+    public static final HostStatus NONE = new HostStatus(
+            WatchdogStatus.NONE,
+            List.of(),
+            null,
+            VirtualIpStatus.NONE,
+            Collections.emptySortedMap(),
+            List.of(),
+            List.of());
+}

@@ -1,0 +1,19 @@
+package org.haarbiter.agent.engine;
+
+import org.haarbiter.common.model.DataValidity;
+import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.PriorPosition;
+
+/**
+ * What an engine knows about its server's data. Fields have the same meaning as in {@link MemberReport.DataStatus}.
+ *
+ * @param validity from the start of a {@link Engine#rebuild} until it succeeds, the positions do not describe the data
+ */
+public record ObservedData(DataValidity validity, boolean empty, String purged, long lostMillis, PriorPosition prior) {
+    /** Valid data about which nothing else is known. */
+    public static final ObservedData VALID = new ObservedData(DataValidity.VALID, false, "", -1, PriorPosition.NONE);
+
+    public ObservedData withValidity(DataValidity newValidity) {
+        return new ObservedData(newValidity, empty, purged, lostMillis, prior);
+    }
+}

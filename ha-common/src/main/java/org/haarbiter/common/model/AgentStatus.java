@@ -1,0 +1,11 @@
+package org.haarbiter.common.model;
+
+/**
+ * The state of an agent itself, as opposed to its server's.
+ *
+ * @param stamp the stamp of the latest goal that this agent has accepted or an earlier agent process has persisted
+ * @param requestedLeaseMillis the shortest lease that the agent could safely work with now, in ms; 0 for the full lease
+ * @param primaryUnreachableEpoch the epoch whose primary's host responds to none of this replica's probes; 0 if it
+ *     responds or is not probed
+ */
+public record AgentStatus(EpochStamp stamp, long requestedLeaseMillis, long primaryUnreachableEpoch) {}

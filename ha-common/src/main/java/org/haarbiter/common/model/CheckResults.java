@@ -1,0 +1,58 @@
+package org.haarbiter.common.model;
+
+import java.util.Collections;
+import java.util.List;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The results of an agent's periodic checks of its server. They also run while the server is a replica, so that operators
+ * learn of blockers before a failure.
+ *
+ * @param blockers the promotion blockers; any of them prevents automatic promotion
+ * @param connectivityFailures the members that this server could not replicate from, by name
+ * @param config the unreplicated accounts and settings that should match the primary's
+ * @param rejectsReads true if the server rejects read-only clients, so none should be routed to it; it can still be
+ *     promoted
+ */
+public record CheckResults(
+        List<Problem> blockers,
+        SortedMap<String, ConnectivityFailure> connectivityFailures,
+        ConfigSnapshot config,
+        boolean rejectsReads) {
+    /** No check has found anything. */
+    public static final CheckResults NONE = of(List.of(), ConfigSnapshot.UNKNOWN);
+
+    public CheckResults {
+        blockers = List.copyOf(blockers);
+        connectivityFailures = Collections.unmodifiableSortedMap(new TreeMap<>(connectivityFailures));
+    }
+
+    /** The results of checks that have found nothing but these blockers and this configuration. */
+    public static CheckResults of(List<Problem> blockers, ConfigSnapshot config) {
+        return new CheckResults(blockers, Collections.emptySortedMap(), config, false);
+    }
+
+    /**
+     * The blocker that forbids managing the server in any role, even on an operator's command; null if there is none.
+     */
+    public @Nullable Problem unsupportedMode() {
+        for (Problem blocker : blockers) {
+            if (blocker.code() == ProblemCode.SERVER_MODE_UNSUPPORTED) {
+                return blocker;
+            }
+        }
+        return null;
+    }
+
+    /** A copy with these blockers. */
+    public CheckResults withBlockers(List<Problem> newBlockers) {
+        return new CheckResults(newBlockers, connectivityFailures, config, rejectsReads);
+    }
+
+    /** A copy with this value of {@link #rejectsReads}. */
+    public CheckResults withRejectsReads(boolean rejects) {
+        return new CheckResults(blockers, connectivityFailures, config, rejects);
+    }
+}
