@@ -703,7 +703,8 @@ public final class AgentCore {
                 new AgentStatus(
                         stamp,
                         stopping ? 0 : lease.desiredMillis(watchdogLeaseMillis, clock.nanos()),
-                        prober.unreachableEpoch()),
+                        prober.unreachableEpoch(),
+                        failure == null ? "" : failure.message()),
                 host.watchdog(),
                 server.node(),
                 host.usage(),
@@ -723,7 +724,10 @@ public final class AgentCore {
                 reportIdentity.attributeProblems(blockers),
                 connectivityFailures,
                 checks.config(),
-                reconciler.rejectsReads(server));
+                reconciler.rejectsReads(server),
+                checks.delayed(),
+                checks.sentinelAttached(),
+                checks.backupPortUnavailable());
     }
 
     private String savedTransactions() {

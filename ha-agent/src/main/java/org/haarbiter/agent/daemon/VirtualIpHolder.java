@@ -145,7 +145,7 @@ final class VirtualIpHolder {
     }
 
     VirtualIpStatus status() {
-        return new VirtualIpStatus(names, held);
+        return new VirtualIpStatus(names, held, blocker != null || failure != null);
     }
 
     /** Adds the problem of the addresses, if any. A member that could not serve their clients is not promoted. */

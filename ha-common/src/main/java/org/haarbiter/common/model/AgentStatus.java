@@ -7,5 +7,7 @@ package org.haarbiter.common.model;
  * @param requestedLeaseMillis the shortest lease that the agent could safely work with now, in ms; 0 for the full lease
  * @param primaryUnreachableEpoch the epoch whose primary's host responds to none of this replica's probes; 0 if it
  *     responds or is not probed
+ * @param commandFailure why the agent's last command to the server failed, as a sentence; empty if it did not
  */
-public record AgentStatus(EpochStamp stamp, long requestedLeaseMillis, long primaryUnreachableEpoch) {}
+public record AgentStatus(
+        EpochStamp stamp, long requestedLeaseMillis, long primaryUnreachableEpoch, String commandFailure) {}

@@ -15,12 +15,18 @@ import org.jspecify.annotations.Nullable;
  * @param config the unreplicated accounts and settings that should match the primary's
  * @param rejectsReads true if the server rejects read-only clients, so none should be routed to it; it can still be
  *     promoted
+ * @param delayed true if the server is a replica that lags on purpose
+ * @param sentinelAttached true if a Redis Sentinel monitors the server
+ * @param backupPortUnavailable true if the agent cannot listen for the members that would be rebuilt from this one
  */
 public record CheckResults(
         List<Problem> blockers,
         SortedMap<String, ConnectivityFailure> connectivityFailures,
         ConfigSnapshot config,
-        boolean rejectsReads) {
+        boolean rejectsReads,
+        boolean delayed,
+        boolean sentinelAttached,
+        boolean backupPortUnavailable) {
     /** No check has found anything. */
     public static final CheckResults NONE = of(List.of(), ConfigSnapshot.UNKNOWN);
 
@@ -31,7 +37,7 @@ public record CheckResults(
 
     /** The results of checks that have found nothing but these blockers and this configuration. */
     public static CheckResults of(List<Problem> blockers, ConfigSnapshot config) {
-        return new CheckResults(blockers, Collections.emptySortedMap(), config, false);
+        return new CheckResults(blockers, Collections.emptySortedMap(), config, false, false, false, false);
     }
 
     /**
@@ -48,11 +54,19 @@ public record CheckResults(
 
     /** A copy with these blockers. */
     public CheckResults withBlockers(List<Problem> newBlockers) {
-        return new CheckResults(newBlockers, connectivityFailures, config, rejectsReads);
+        return new CheckResults(
+                newBlockers,
+                connectivityFailures,
+                config,
+                rejectsReads,
+                delayed,
+                sentinelAttached,
+                backupPortUnavailable);
     }
 
     /** A copy with this value of {@link #rejectsReads}. */
     public CheckResults withRejectsReads(boolean rejects) {
-        return new CheckResults(blockers, connectivityFailures, config, rejects);
+        return new CheckResults(
+                blockers, connectivityFailures, config, rejects, delayed, sentinelAttached, backupPortUnavailable);
     }
 }

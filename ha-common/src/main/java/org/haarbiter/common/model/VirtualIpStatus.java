@@ -7,13 +7,14 @@ import java.util.List;
  *
  * @param addresses the addresses in canonical text form, sorted; empty for none
  * @param held true if the agent has assigned them to its host
+ * @param unavailable true if the host cannot serve clients at these addresses
  */
-public record VirtualIpStatus(List<String> addresses, boolean held) {
+public record VirtualIpStatus(List<String> addresses, boolean held, boolean unavailable) {
     /** The maximum number of a group's virtual IP addresses. */
     public static final int MAX_ADDRESSES = 4;
 
     /** The status of an agent without virtual IP addresses. */
-    public static final VirtualIpStatus NONE = new VirtualIpStatus(List.of(), false);
+    public static final VirtualIpStatus NONE = new VirtualIpStatus(List.of(), false, false);
 
     public VirtualIpStatus {
         addresses = List.copyOf(addresses);

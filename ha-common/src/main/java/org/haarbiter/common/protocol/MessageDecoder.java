@@ -237,7 +237,7 @@ public final class MessageDecoder {
         for (String address : message.getVirtualIpsList()) {
             addresses.add(bounded("report.virtual_ips", address, WireLimits.MAX_NAME));
         }
-        return new VirtualIpStatus(addresses, message.getVirtualIpsHeld());
+        return new VirtualIpStatus(addresses, message.getVirtualIpsHeld(), message.getVirtualIpsUnavailable());
     }
 
     /**
@@ -319,7 +319,10 @@ public final class MessageDecoder {
                 identity.attributeProblems(problems("report.checks.blockers", message.getBlockersList())),
                 connectivityFailures,
                 message.hasConfig() ? config(message.getConfig()) : ConfigSnapshot.UNKNOWN,
-                message.getRejectsReads());
+                message.getRejectsReads(),
+                message.getDelayed(),
+                message.getSentinelAttached(),
+                message.getBackupPortUnavailable());
     }
 
     private static ConfigSnapshot config(ConfigSnapshotMessage message) throws WireException {
@@ -435,7 +438,11 @@ public final class MessageDecoder {
         return new AgentStatus(
                 stamp("report.agent_status.stamp", message.getStamp()),
                 nonNegative("report.agent_status.requested_lease_millis", message.getRequestedLeaseMillis()),
-                nonNegative("report.agent_status.primary_unreachable_epoch", message.getPrimaryUnreachableEpoch()));
+                nonNegative("report.agent_status.primary_unreachable_epoch", message.getPrimaryUnreachableEpoch()),
+                bounded(
+                        "report.agent_status.command_failure",
+                        message.getCommandFailure(),
+                        WireLimits.MAX_PROBLEM_TEXT));
     }
 
     private static EpochStamp stamp(String field, EpochStampMessage message) throws WireException {

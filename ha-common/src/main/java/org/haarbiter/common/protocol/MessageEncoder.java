@@ -178,6 +178,7 @@ public final class MessageEncoder {
                 .setStamp(encode(status.stamp()))
                 .setRequestedLeaseMillis(status.requestedLeaseMillis())
                 .setPrimaryUnreachableEpoch(status.primaryUnreachableEpoch())
+                .setCommandFailure(TextSanitizer.truncate(status.commandFailure(), WireLimits.MAX_PROBLEM_TEXT))
                 .build();
     }
 
@@ -256,6 +257,7 @@ public final class MessageEncoder {
                 .setWatchdog(encode(report.watchdog()))
                 .addAllVirtualIps(report.virtualIps().addresses())
                 .setVirtualIpsHeld(report.virtualIps().held())
+                .setVirtualIpsUnavailable(report.virtualIps().unavailable())
                 .setChecks(encode(report.checks()));
         if (report.ackStatus().replicas().known()) {
             message.setReplicas(encode(report.ackStatus().replicas()));
@@ -313,7 +315,11 @@ public final class MessageEncoder {
     }
 
     private static CheckResultsMessage encode(CheckResults checks) {
-        CheckResultsMessage.Builder message = CheckResultsMessage.newBuilder().setRejectsReads(checks.rejectsReads());
+        CheckResultsMessage.Builder message = CheckResultsMessage.newBuilder()
+                .setRejectsReads(checks.rejectsReads())
+                .setDelayed(checks.delayed())
+                .setSentinelAttached(checks.sentinelAttached())
+                .setBackupPortUnavailable(checks.backupPortUnavailable());
         if (!checks.config().equals(ConfigSnapshot.UNKNOWN)) {
             message.setConfig(encode(checks.config()));
         }

@@ -83,7 +83,7 @@ class MessageCodecTest {
                 MemberReport.DataStatus.COMPLETE,
                 0,
                 PeerLeaseStatus.NONE,
-                new AgentStatus(EpochStamp.NONE, 0, 0),
+                new AgentStatus(EpochStamp.NONE, 0, 0, ""),
                 WatchdogStatus.NONE,
                 null,
                 List.of(),
@@ -250,7 +250,9 @@ class MessageCodecTest {
     }
 
     private static MemberReportMessage.Builder asCluster(MemberReportMessage.Builder report) {
-        return report.setProtocol(ProtocolMessage.PROTOCOL_STREAM)
+        return report.clearPurged()
+                .clearPriorPosition()
+                .setProtocol(ProtocolMessage.PROTOCOL_STREAM)
                 .setReceived("")
                 .setApplied("");
     }

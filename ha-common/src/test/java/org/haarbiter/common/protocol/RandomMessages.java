@@ -105,7 +105,7 @@ public final class RandomMessages {
                         new PriorPosition(position(kind), count(), random.nextBoolean())),
                 random.nextInt(200),
                 new PeerLeaseStatus(orNull(hostPort()), names(), count(), random.nextBoolean(), count() - 1),
-                new AgentStatus(stamp(), count(), count()),
+                new AgentStatus(stamp(), count(), count(), text(200)),
                 new WatchdogStatus(pick(WatchdogStatus.Kind.values()), random.nextInt(100_000)),
                 kind.streamed() ? orNull(node()) : null,
                 random.nextBoolean()
@@ -117,11 +117,14 @@ public final class RandomMessages {
                         identity.attributeProblems(problems()),
                         connectivityFailures(),
                         new ConfigSnapshot(text(20), texts(), texts()),
+                        random.nextBoolean(),
+                        random.nextBoolean(),
+                        random.nextBoolean(),
                         random.nextBoolean()),
                 random.nextBoolean() ? null : preparation(),
                 random.nextBoolean()
                         ? VirtualIpStatus.NONE
-                        : new VirtualIpStatus(List.of(text(40), text(40)), random.nextBoolean()));
+                        : new VirtualIpStatus(List.of(text(40), text(40)), random.nextBoolean(), random.nextBoolean()));
     }
 
     private TreeMap<String, String> texts() {

@@ -116,7 +116,7 @@ final class ScenarioAgent {
     private boolean migrating;
     private int primaries = 3;
     private List<String> nodes = List.of();
-    private VirtualIpStatus virtualIps = VirtualIpStatus.NONE;
+    private List<String> virtualIps = List.of();
     private List<Problem> blockers = List.of();
     private List<Problem> problems = List.of();
     private final TreeMap<String, ConnectivityFailure> connectivityFailures = new TreeMap<>();
@@ -308,7 +308,7 @@ final class ScenarioAgent {
             case "errant" -> errantTransactions = value.replace('_', ' ');
             case "blocker" -> blockers = problems(Severity.WARNING, value);
             case "blocker-code" -> blockers = List.of(Problem.critical(ProblemCode.valueOf(value), "A blocker.", ""));
-            case "virtual-ip" -> virtualIps = new VirtualIpStatus(List.of(value), false);
+            case "virtual-ip" -> virtualIps = List.of(value);
             case "unsupported" ->
                 blockers = List.of(Problem.critical(
                         ProblemCode.SERVER_MODE_UNSUPPORTED, value.replace('_', ' '), "Stop this agent."));
@@ -520,12 +520,25 @@ final class ScenarioAgent {
                                 prior),
                         priority,
                         peerLeaseStatus(),
-                        new AgentStatus(stamp, requestedLeaseMillis, primaryUnreachableEpoch),
+                        new AgentStatus(
+                                stamp,
+                                requestedLeaseMillis,
+                                primaryUnreachableEpoch,
+                                reports(ProblemCode.AGENT_COMMAND_FAILED)
+                                        ? problems.get(0).message()
+                                        : ""),
                         WatchdogStatus.NONE,
                         node(),
                         List.of(),
                         problems,
-                        new CheckResults(blockers, connectivityFailures, config, rejectsReads),
+                        new CheckResults(
+                                blockers,
+                                connectivityFailures,
+                                config,
+                                rejectsReads,
+                                reports(ProblemCode.DELAYED_REPLICA),
+                                reports(ProblemCode.REDIS_SENTINEL_ATTACHED),
+                                reports(ProblemCode.BACKUP_PORT_UNAVAILABLE)),
                         finishedTask == null
                                 ? null
                                 : new PreparationStatus(
@@ -535,7 +548,7 @@ final class ScenarioAgent {
                                         taskError,
                                         sourceAddresses,
                                         List.of()),
-                        virtualIps));
+                        new VirtualIpStatus(virtualIps, false, reports(ProblemCode.VIRTUAL_IP_UNAVAILABLE))));
     }
 
     /**
@@ -553,6 +566,11 @@ final class ScenarioAgent {
     private String serverId(String member) {
         boolean hasUuid = kind == ReplicationProtocol.MYSQL && member.matches("db[1-6]");
         return hasUuid ? GtidShorthand.serverUuid((char) ('a' + member.charAt(2) - '1')) : "server-of-" + member;
+    }
+
+    /** A scenario names a fact by the code of the problem that a real agent reports with it. */
+    private boolean reports(ProblemCode code) {
+        return Stream.concat(problems.stream(), blockers.stream()).anyMatch(problem -> problem.code() == code);
     }
 
     private PeerLeaseStatus peerLeaseStatus() {

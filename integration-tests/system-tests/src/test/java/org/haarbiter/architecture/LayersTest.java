@@ -6,6 +6,7 @@ import static com.tngtech.archunit.core.domain.JavaAccess.Predicates.targetOwner
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAnyPackage;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.type;
 import static com.tngtech.archunit.core.domain.properties.HasName.Predicates.nameMatching;
+import static com.tngtech.archunit.core.domain.properties.HasName.Predicates.name;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static com.tngtech.archunit.library.Architectures.layeredArchitecture;
@@ -25,6 +26,7 @@ import com.tngtech.archunit.library.dependencies.SliceAssignment;
 import com.tngtech.archunit.library.dependencies.SliceIdentifier;
 import org.haarbiter.master.core.state.ChangeHistory;
 import org.haarbiter.master.core.state.ClusterState;
+import org.haarbiter.common.model.MemberReport;
 
 /** The allowed dependencies between packages; see docs/explanation/architecture.md. */
 @AnalyzeClasses(
@@ -89,6 +91,15 @@ class LayersTest {
             .dependOnClassesThat()
             .belongToAnyOf(java.util.HashSet.class)
             .because("an order that changes between runs, or a clock, makes a decision unrepeatable");
+
+    @ArchTest
+    static final ArchRule DECISIONS_DO_NOT_READ_PROBLEMS = noClasses()
+            .that()
+            .resideInAnyPackage("org.haarbiter.master.core.rules..", "org.haarbiter.master.core.state..")
+            .should()
+            .accessTargetWhere(targetOwner(type(MemberReport.class)).and(target(name("problems"))))
+            .because(
+                    "the list is for operators, and is truncated on the wire; a fact that a rule needs has a field of its own");
 
     @ArchTest
     static final ArchRule MODEL_HAS_NO_INTERNAL_DEPENDENCIES = noClasses()

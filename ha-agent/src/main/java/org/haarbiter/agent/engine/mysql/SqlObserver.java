@@ -1,6 +1,7 @@
 package org.haarbiter.agent.engine.mysql;
 
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
 import org.haarbiter.agent.engine.EngineException;
@@ -201,7 +202,8 @@ final class SqlObserver implements AutoCloseable {
         ProblemCollector.addIfAny(problems, canary.rootProblem());
         ProblemCollector.addIfAny(problems, local.connectionReset().unavailable());
         ProblemCollector.addIfAny(problems, server.killProblem());
-        ProblemCollector.addIfAny(problems, queries.backupProblem());
+        Problem backupProblem = queries.backupProblem();
+        ProblemCollector.addIfAny(problems, backupProblem);
         problems.addAll(unmanagedChannels.problems());
         ProblemCollector.addIfAny(problems, externalChannel.problem());
         if (probe.writable() && !hasSource()) {
@@ -252,8 +254,14 @@ final class SqlObserver implements AutoCloseable {
                         hasSource ? lagEstimator.lastSeenMillis(nowNanos) : -1,
                         status == null || status.semiSync().syncReplicas() < 0 ? -1 : lagEstimator.waitingMillis(),
                         problems,
-                        CheckResults.of(blockers, configChecker.config())
-                                .withRejectsReads(frequentResults.rejectsReads()))
+                        new CheckResults(
+                                blockers,
+                                Collections.emptySortedMap(),
+                                configChecker.config(),
+                                frequentResults.rejectsReads(),
+                                frequentResults.isDelayed(),
+                                false,
+                                backupProblem != null))
                 .withFullResponse(statusFresh);
         return frequentResults.isLastResort() || slowResults.isLastResort()
                 ? observation.withPriority(Observation.LAST_PRIORITY)

@@ -89,6 +89,7 @@ final class RedisConfigChecks {
      * @param blockers the problems that would make a promotion or a fence fail
      * @param configSnapshot the values that should match across members
      * @param promoteLast true if any other eligible member is preferable
+     * @param sentinelAttached true if a Sentinel monitors the server
      * @param failures each check that could not run, as "subject: error"
      */
     record Result(
@@ -96,8 +97,9 @@ final class RedisConfigChecks {
             List<Problem> blockers,
             ConfigSnapshot configSnapshot,
             boolean promoteLast,
+            boolean sentinelAttached,
             List<String> failures) {
-        static final Result EMPTY = new Result(List.of(), List.of(), ConfigSnapshot.UNKNOWN, false, List.of());
+        static final Result EMPTY = new Result(List.of(), List.of(), ConfigSnapshot.UNKNOWN, false, false, List.of());
 
         /** Merges this result with the earlier one, whose problems an incomplete run cannot have disproved. */
         Result mergeWith(Result earlier) {
@@ -106,6 +108,7 @@ final class RedisConfigChecks {
                     union(blockers, earlier.blockers),
                     configSnapshot.equals(ConfigSnapshot.UNKNOWN) ? earlier.configSnapshot : configSnapshot,
                     promoteLast || earlier.promoteLast,
+                    sentinelAttached || earlier.sentinelAttached,
                     failures);
         }
 
@@ -135,6 +138,7 @@ final class RedisConfigChecks {
     private final List<String> failures = new ArrayList<>();
     private ConfigSnapshot configSnapshot = ConfigSnapshot.UNKNOWN;
     private boolean promoteLast;
+    private boolean sentinelAttached;
 
     /**
      * Creates the checks for one server process.
@@ -165,6 +169,7 @@ final class RedisConfigChecks {
                 blockers.stream().distinct().toList(),
                 configSnapshot,
                 promoteLast,
+                sentinelAttached,
                 failures);
     }
 
@@ -274,7 +279,7 @@ final class RedisConfigChecks {
         skipped.add(SkippedCheck.onHost("disks, directory permissions, the configuration file and paused writes"));
         skipped.add(SkippedCheck.onHost(
                 "the agent's account and commands, and replication logins and TLS between the members"));
-        return new Result(problems, blockers, configSnapshot, promoteLast, failures);
+        return new Result(problems, blockers, configSnapshot, promoteLast, sentinelAttached, failures);
     }
 
     private void checkCertificate(RedisConnection connection) throws RedisException {
@@ -289,7 +294,8 @@ final class RedisConfigChecks {
 
     private void checkSentinels(String subscribers) {
         List<SentinelDiscovery.Subscriber> sentinels = SentinelDiscovery.parse(subscribers);
-        if (!sentinels.isEmpty()) {
+        sentinelAttached = !sentinels.isEmpty();
+        if (sentinelAttached) {
             problems.add(Problem.warning(
                     ProblemCode.REDIS_SENTINEL_ATTACHED,
                     "A Redis Sentinel at "

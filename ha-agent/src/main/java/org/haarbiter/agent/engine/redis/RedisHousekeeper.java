@@ -268,6 +268,10 @@ final class RedisHousekeeper implements AutoCloseable {
         return lastResult.promoteLast();
     }
 
+    boolean sentinelAttached() {
+        return lastResult.sentinelAttached();
+    }
+
     /** The configuration that should match the primary's. */
     ConfigSnapshot configSnapshot() {
         return lastResult.configSnapshot();

@@ -1,6 +1,7 @@
 package org.haarbiter.agent.engine.redis;
 
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
 import org.haarbiter.agent.engine.Observation;
@@ -246,7 +247,14 @@ final class RedisProbe extends RedisServerProbe {
                         ? Observation.LAST_PRIORITY
                         : info.role().priority(),
                 null,
-                CheckResults.of(blockers, housekeeper.configSnapshot()),
+                new CheckResults(
+                        blockers,
+                        Collections.emptySortedMap(),
+                        housekeeper.configSnapshot(),
+                        false,
+                        false,
+                        housekeeper.sentinelAttached(),
+                        false),
                 !info.loading(),
                 false,
                 0);

@@ -1,9 +1,7 @@
 package org.haarbiter.master.core.commands;
 
 import java.util.function.Supplier;
-import java.util.stream.Stream;
 import org.haarbiter.common.api.AdminCommand;
-import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.master.core.endpoints.CheckedEndpoint;
 import org.haarbiter.master.core.endpoints.EndpointGroup;
@@ -82,8 +80,6 @@ final class FreezePolicy {
     }
 
     private static boolean lacksVirtualIp(@Nullable ReceivedReport primary) {
-        return primary != null
-                && Stream.concat(primary.report().problems().stream(), primary.report().checks().blockers().stream())
-                        .anyMatch(problem -> problem.code() == ProblemCode.VIRTUAL_IP_UNAVAILABLE);
+        return primary != null && primary.report().virtualIps().unavailable();
     }
 }

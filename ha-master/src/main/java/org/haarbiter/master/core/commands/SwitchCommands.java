@@ -2,10 +2,8 @@ package org.haarbiter.master.core.commands;
 
 import java.time.Instant;
 import java.util.Set;
-import java.util.stream.Collectors;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.master.core.observed.EligibilityCheck;
@@ -103,9 +101,7 @@ final class SwitchCommands {
         }
         return !lastReport.data().isValid()
                 ? member + " cannot be promoted: its data is incomplete: "
-                        + lastReport.report().problems().stream()
-                                .map(Problem::text)
-                                .collect(Collectors.joining(" "))
+                        + lastReport.report().describeProblems()
                 : null;
     }
 

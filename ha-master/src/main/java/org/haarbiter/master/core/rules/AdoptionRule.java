@@ -1,6 +1,5 @@
 package org.haarbiter.master.core.rules;
 
-import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.rules.Verdict.Block;
 import org.haarbiter.master.core.rules.Verdict.Skip;
@@ -26,8 +25,7 @@ final class AdoptionRule {
             return new Block(ownerProblem);
         }
         boolean monitored = snapshot.reports().values().stream()
-                .flatMap(member -> member.report().problems().stream())
-                .anyMatch(problem -> problem.code() == ProblemCode.REDIS_SENTINEL_ATTACHED);
+                .anyMatch(member -> member.report().checks().sentinelAttached());
         return monitored && !snapshot.isAlreadyManaged()
                 ? new Block(
                         "not adopted: Redis Sentinel monitors the group, and would fail it over too",

@@ -9,8 +9,6 @@ import java.util.function.Predicate;
 import org.haarbiter.common.model.ConfigSnapshot;
 import org.haarbiter.common.model.DataValidity;
 import org.haarbiter.common.model.MemberReport;
-import org.haarbiter.common.model.Problem;
-import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.master.core.observed.GroupSnapshot;
@@ -296,7 +294,7 @@ public final class RebuildRules {
         if (!snapshot.isFresh(donor.name())
                 || isInMaintenance(group, donor)
                 || report.checks().config().settings().containsKey(ConfigSnapshot.UNCLONED_TABLES)
-                || find(report, ProblemCode.BACKUP_PORT_UNAVAILABLE) != null
+                || report.checks().backupPortUnavailable()
                 || Objects.requireNonNull(snapshot.reportOf(recipient.name()))
                         .report()
                         .checks()
@@ -428,13 +426,13 @@ public final class RebuildRules {
         if (lastReport == null || !snapshot.isFresh(member) || lastReport.data().isTransferring()) {
             return null;
         }
-        Problem failed = find(lastReport.report(), ProblemCode.AGENT_COMMAND_FAILED);
+        String commandFailure = lastReport.report().agentStatus().commandFailure();
         // Once the data is replaced, a command may fail only because the server is still starting. The agent retries
         // it.
-        if (failed != null
+        if (!commandFailure.isEmpty()
                 && !lastReport.data().isValid()
                 && snapshot.probedAfter(goalChangedNanos(snapshot), lastReport)) {
-            return failed.message();
+            return commandFailure;
         }
         // A change of state does not restart this timeout, or a server that keeps crashing would hold the slot forever.
         long idleNanos = snapshot.nowNanos()
@@ -464,12 +462,5 @@ public final class RebuildRules {
 
     private static long stallNanos(GroupSnapshot snapshot) {
         return STALL_TIMEOUTS * Nanos.ofMillis(snapshot.settings().heartbeatTimeoutMillis());
-    }
-
-    private static @Nullable Problem find(MemberReport report, ProblemCode code) {
-        return report.problems().stream()
-                .filter(problem -> problem.code() == code)
-                .findFirst()
-                .orElse(null);
     }
 }

@@ -8,10 +8,8 @@ import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.PreparationStatus;
-import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ReplicaConnections;
 import org.haarbiter.common.model.ServerChange;
 import org.haarbiter.common.model.ServerChange.Method;
@@ -210,8 +208,6 @@ public final class TransitionMembers {
 
     /** True if the member, which must have reported, lags on purpose. */
     public boolean isDelayed(String member) {
-        MemberReport report = report(member);
-        return Stream.concat(report.problems().stream(), report.checks().blockers().stream())
-                .anyMatch(problem -> problem.code() == ProblemCode.DELAYED_REPLICA);
+        return report(member).checks().delayed();
     }
 }

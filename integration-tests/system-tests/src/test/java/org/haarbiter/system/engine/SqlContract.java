@@ -442,6 +442,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         awaitRow(replica, 1);
         replica.server.executeAsRoot(setDelaySql(3_600).toArray(new String[0]));
         awaitProblem(replica, ProblemCode.DELAYED_REPLICA, "3600 s");
+        assertThat(replica.probe().checks().delayed()).isTrue();
         replica.await("the lowest priority", obs -> obs.priority() == Observation.LAST_PRIORITY);
         replica.await("receiving", Observation::receiving);
         primary.await("a sync replica", obs -> obs.syncReplicas() == 1);

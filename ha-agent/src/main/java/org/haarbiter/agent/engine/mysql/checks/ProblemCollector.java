@@ -22,6 +22,7 @@ public final class ProblemCollector {
     private final List<Problem> problems = new ArrayList<>();
     private boolean lastResort;
     private boolean rejectsReads;
+    private boolean delayed;
 
     /** Adds a problem that blocks promotion. */
     void addBlocker(Problem problem) {
@@ -38,6 +39,7 @@ public final class ProblemCollector {
      * data loss.
      */
     void addReplicationDelay(long seconds, String statements) {
+        delayed = true;
         addLastResort(Problem.warning(
                 ProblemCode.DELAYED_REPLICA,
                 "The replica applies changes " + seconds + " s late.",
@@ -66,6 +68,10 @@ public final class ProblemCollector {
         return rejectsReads;
     }
 
+    public boolean isDelayed() {
+        return delayed;
+    }
+
     public boolean isLastResort() {
         return lastResort;
     }
@@ -81,6 +87,7 @@ public final class ProblemCollector {
         problems.addAll(other.problems);
         lastResort |= other.lastResort;
         rejectsReads |= other.rejectsReads;
+        delayed |= other.delayed;
     }
 
     public List<Problem> blockers() {

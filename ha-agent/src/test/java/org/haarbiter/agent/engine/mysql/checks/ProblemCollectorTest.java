@@ -30,6 +30,7 @@ class ProblemCollectorTest {
         assertThat(found.isLastResort()).isTrue();
         assertThat(found.blockers()).isEmpty();
         assertThat(found.problems()).map(Problem::code).containsExactly(ProblemCode.DELAYED_REPLICA);
+        assertThat(found.isDelayed()).isTrue();
     }
 
     @Test
