@@ -3,22 +3,14 @@ package org.haarbiter.agent.join;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
-import java.nio.ByteBuffer;
-import java.nio.ByteOrder;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFileAttributes;
-import java.util.ArrayList;
-import java.util.HashSet;
-import java.util.HexFormat;
 import java.util.List;
 import java.util.Set;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import java.util.stream.Stream;
+import org.haarbiter.agent.process.SocketTable;
 import org.haarbiter.common.join.JoinException;
 import org.jspecify.annotations.Nullable;
 
@@ -35,54 +27,19 @@ record ListeningProcess(int pid, List<String> arguments, List<Path> unixSockets,
 
     /** Reads a process. Sockets of other network namespaces, such as a container's, are omitted. */
     static ListeningProcess read(int pid) throws IOException {
-        Set<String> targets = new HashSet<>();
-        try (DirectoryStream<Path> descriptors = Files.newDirectoryStream(proc(pid, "fd"))) {
-            for (Path descriptor : descriptors) {
-                try {
-                    targets.add(Files.readSymbolicLink(descriptor).toString());
-                } catch (NoSuchFileException closed) {
-                    // A connection that was closed meanwhile.
-                }
-            }
-        }
-        List<Path> unixSockets = sockets("unix", "00010000", 6, targets).stream()
-                .filter(row -> row.length > 7 && row[7].startsWith("/"))
-                .map(row -> Path.of(row[7]))
+        Set<Integer> inodes = SocketTable.descriptors(pid).keySet();
+        Path tables = Path.of("/proc/net");
+        List<Path> unixSockets = SocketTable.unixListeners(tables).stream()
+                .filter(listener ->
+                        inodes.contains(listener.inode()) && listener.path().startsWith("/"))
+                .map(listener -> Path.of(listener.path()))
                 .toList();
-        List<InetSocketAddress> addresses = new ArrayList<>();
-        for (String table : List.of("tcp", "tcp6")) {
-            for (String[] row : sockets(table, "0A", 9, targets)) {
-                addresses.add(address(row[1]));
-            }
-        }
+        List<InetSocketAddress> addresses = SocketTable.tcpListeners(tables).stream()
+                .filter(listener -> inodes.contains(listener.inode()))
+                .map(SocketTable.TcpListener::address)
+                .toList();
         return new ListeningProcess(
                 pid, List.of(Files.readString(proc(pid, "cmdline")).split("\0", -1)), unixSockets, addresses);
-    }
-
-    private static List<String[]> sockets(String table, String listening, int inodeColumn, Set<String> targets)
-            throws IOException {
-        Path file = Path.of("/proc/net", table);
-        if (!Files.exists(file)) {
-            return List.of();
-        }
-        try (Stream<String> lines = Files.lines(file, StandardCharsets.ISO_8859_1)) {
-            return lines.map(line -> line.strip().split(" +", -1))
-                    .filter(row -> row.length > inodeColumn
-                            && row[3].equals(listening)
-                            && targets.contains("socket:[" + row[inodeColumn] + "]"))
-                    .toList();
-        }
-    }
-
-    /** The kernel prints an address as 32-bit words in the CPU's byte order. */
-    private static InetSocketAddress address(String hex) throws IOException {
-        int colon = hex.indexOf(':');
-        ByteBuffer bytes = ByteBuffer.allocate(colon / 2).order(ByteOrder.nativeOrder());
-        for (int i = 0; i < colon; i += 8) {
-            bytes.putInt(HexFormat.fromHexDigits(hex, i, i + 8));
-        }
-        return new InetSocketAddress(
-                InetAddress.getByAddress(bytes.array()), Integer.parseInt(hex.substring(colon + 1), 16));
     }
 
     private static Path proc(int pid, String name) {

@@ -11,9 +11,6 @@ import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
-import java.util.HashMap;
-import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
@@ -40,7 +37,6 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
     /** How cgroup v2 and v1 show a frozen group. */
     private static final Set<String> FROZEN_STATES = Set.of("frozen 1", "FROZEN");
 
-    private static final String LISTENING = "0A";
     private static final Logger LOG = LoggerFactory.getLogger(ServerProcess.class);
 
     private final int pid;
@@ -164,27 +160,7 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
 
     /** The inodes of the process's open sockets. */
     Set<Integer> sockets() throws IOException {
-        return sockets(pid).keySet();
-    }
-
-    /** The entries of {@code /proc/PID/fd} that are sockets, by inode. */
-    static Map<Integer, Path> sockets(int pid) throws IOException {
-        Map<Integer, Path> inodes = new HashMap<>();
-        try (DirectoryStream<Path> files = Files.newDirectoryStream(Path.of("/proc/" + pid + "/fd"))) {
-            for (Path file : files) {
-                String target;
-                try {
-                    target = Files.readSymbolicLink(file).toString();
-                } catch (java.nio.file.NoSuchFileException e) {
-                    // Closed since the directory was listed.
-                    continue;
-                }
-                if (target.startsWith("socket:[")) {
-                    inodes.put(Integer.parseUnsignedInt(target.substring(8, target.length() - 1)), file);
-                }
-            }
-        }
-        return inodes;
+        return SocketTable.descriptors(pid).keySet();
     }
 
     /**
@@ -206,23 +182,11 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
                 return false;
             }
         }
-        String user = Files.getAttribute(process, "unix:uid").toString();
-        String portSuffix = String.format(":%04X", port);
-        for (String table : List.of("tcp", "tcp6")) {
-            Path file = Path.of("/proc/" + pid + "/net/" + table);
-            if (!Files.exists(file)) {
-                continue;
-            }
-            for (String line : Files.readAllLines(file, StandardCharsets.ISO_8859_1)) {
-                String[] fields = line.strip().split("\\s+", -1);
-                if (fields.length > 9
-                        && fields[1].endsWith(portSuffix)
-                        && fields[3].equals(LISTENING)
-                        && (inodes == null
-                                ? fields[7].equals(user)
-                                : inodes.contains(Integer.parseUnsignedInt(fields[9])))) {
-                    return true;
-                }
+        Object user = Files.getAttribute(process, "unix:uid");
+        for (SocketTable.TcpListener listener : SocketTable.tcpListeners(process.resolve("net"))) {
+            if (listener.address().getPort() == port
+                    && (inodes == null ? user.equals(listener.uid()) : inodes.contains(listener.inode()))) {
+                return true;
             }
         }
         return false;

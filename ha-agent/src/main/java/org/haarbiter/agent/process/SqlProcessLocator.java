@@ -20,11 +20,6 @@ public final class SqlProcessLocator {
     /** Includes variants such as mysqld-debug, but not the wrappers mysqld_safe and mariadbd-safe. */
     private static final Pattern PROGRAM = Pattern.compile("(mysqld|mariadbd)(-debug|[-.]?[0-9][0-9.]*)?");
 
-    private static final Pattern SPACES = Pattern.compile(" +");
-
-    /** The flags of a listening socket in {@code /proc/net/unix}. */
-    private static final String LISTENING = "00010000";
-
     private final Path socket;
     private final Path dataDirectory;
 
@@ -93,11 +88,11 @@ public final class SqlProcessLocator {
 
     private @Nullable Listener findListener(int pid) throws IOException {
         try {
-            List<Integer> inodes = listenerInodes(ProcessTable.file(pid, "net/unix"), ProcessTable.file(pid, "root"));
+            List<Integer> inodes = listenerInodes(ProcessTable.file(pid, "net"), ProcessTable.file(pid, "root"));
             if (inodes.isEmpty()) {
                 return null;
             }
-            var sockets = ServerProcess.sockets(pid);
+            var sockets = SocketTable.descriptors(pid);
             for (int inode : inodes) {
                 Path descriptor = sockets.get(inode);
                 if (descriptor != null) {
@@ -142,7 +137,7 @@ public final class SqlProcessLocator {
      * @param exitedPid a server that is known to be exiting, which {@code /proc} may still list as running; -1 if there is none
      */
     public boolean listensWithoutServer(int exitedPid) throws IOException {
-        if (listenerInodes(Path.of("/proc/self/net/unix"), Path.of("/")).isEmpty()) {
+        if (listenerInodes(Path.of("/proc/self/net"), Path.of("/")).isEmpty()) {
             return false;
         }
         for (int pid : ProcessTable.findRunning(PROGRAM)) {
@@ -161,16 +156,13 @@ public final class SqlProcessLocator {
         return isSameFile(ProcessTable.file(pid, "cwd"), dataDirectory);
     }
 
-    /** The inodes of the listening sockets that are bound to the server's path, given a socket table and the root of its paths. */
-    private List<Integer> listenerInodes(Path table, Path root) throws IOException {
+    /** The inodes of the listening sockets that are bound to the server's path, given the directory of the socket tables and the root of their paths. */
+    private List<Integer> listenerInodes(Path tables, Path root) throws IOException {
         List<Integer> inodes = new ArrayList<>();
-        for (String line : Files.readAllLines(table, StandardCharsets.ISO_8859_1)) {
-            if (!line.contains(LISTENING) || !line.endsWith("/" + socket.getFileName())) {
-                continue;
-            }
-            String[] fields = SPACES.split(line, 8);
-            if (fields.length == 8 && fields[3].equals(LISTENING) && isSocket(Path.of(root + "/" + fields[7]))) {
-                inodes.add(Integer.parseUnsignedInt(fields[6]));
+        for (SocketTable.UnixListener listener : SocketTable.unixListeners(tables)) {
+            if (listener.path().endsWith("/" + socket.getFileName())
+                    && isSocket(Path.of(root + "/" + listener.path()))) {
+                inodes.add(listener.inode());
             }
         }
         return inodes;
