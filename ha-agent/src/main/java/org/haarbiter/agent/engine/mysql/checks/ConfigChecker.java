@@ -128,28 +128,19 @@ public final class ConfigChecker implements AutoCloseable {
     public void runSlowChecks(ServerProcess server) throws MysqlException {
         slowChecks.startRound(server);
         try {
-            slowChecks.runAdvisory(
-                    "durability settings",
-                    (session, deadline, found) -> found.problems()
-                            .addAll(DurabilityChecks.run(dialect, local.isConfigInstalled(), session, deadline)));
-            slowChecks.runAdvisory(
-                    "security settings",
-                    (session, deadline, found) ->
-                            found.problems().addAll(SecurityChecks.run(settings, dialect, session, deadline)));
-            slowChecks.runAdvisory(
-                    "init_file",
-                    (session, deadline, found) -> InitFileCheck.check(
-                            session.run(InitFileCheck.SQL, deadline).get(0), found.problems()));
-            slowChecks.runAdvisory(
-                    "directories",
-                    (session, deadline, found) -> ServerDirectories.watch(
-                            session.run(ServerDirectories.SQL, deadline).get(0), diskMonitor));
             engineChecks.checkStaticSettings(slowChecks);
-            ConfigSnapshot snapshot = checkAccountsAndTables();
+            SqlChecks checks =
+                    new SqlChecks(dialect, new SqlChecks.Host(settings, local.isConfigInstalled(), diskMonitor));
+            checks.run(slowChecks);
+            ConfigSnapshot accounts = checks.accountsConfig();
             if (local.monitor().server() == server) {
                 loginProblem = null;
                 slowResults = slowChecks.results();
-                if (snapshot != null) {
+                if (accounts != null) {
+                    ConfigSnapshot snapshot = checks.withTables(accounts)
+                            .with(
+                                    ConfigSnapshot.EXTERNAL_CHANNEL,
+                                    Objects.toString(settings.externalChannel(), "none"));
                     // Agents check at different times, so replicas may not yet have reported a recent change.
                     config = previousConfig == null ? snapshot : snapshot.settledSince(previousConfig);
                     previousConfig = snapshot;
@@ -169,33 +160,6 @@ public final class ConfigChecker implements AutoCloseable {
             // Each round also tests that the agent can still log in.
             slowChecks.disconnect();
         }
-    }
-
-    /** Returns the configuration that the masters compare; null if the accounts could not be read completely. */
-    private @Nullable ConfigSnapshot checkAccountsAndTables() throws MysqlException {
-        AccountChecks accounts = new AccountChecks(settings, dialect);
-        TableChecks tables = new TableChecks(settings.dataDirectory(), dialect);
-        boolean complete = slowChecks.runAdvisory("accounts", (session, deadline, found) -> {
-            accounts.read(session.run(accounts.sql(), deadline).get(0), session.serverVersion());
-            found.problems().addAll(accounts.problems());
-        });
-        if (complete && accounts.canSeeAccounts()) {
-            complete = slowChecks.runAdvisory("roles", (session, deadline, found) -> {
-                int knownCount = accounts.problems().size();
-                accounts.readRoles(session.run(accounts.rolesSql(), deadline));
-                accounts.problems().stream().skip(knownCount).forEach(found::addProblem);
-            });
-        }
-        // Without SELECT ON mysql.*, the account check has already reported the missing privilege.
-        if (!complete || accounts.canSeeAccounts()) {
-            slowChecks.runAdvisory(
-                    "tables",
-                    (session, deadline, found) -> tables.check(session.run(tables.sql(), deadline), found.problems()));
-        }
-        return complete
-                ? tables.addTo(accounts.configSnapshot())
-                        .with(ConfigSnapshot.EXTERNAL_CHANNEL, Objects.toString(settings.externalChannel(), "none"))
-                : null;
     }
 
     private Problem loginRejected(MysqlException e) {

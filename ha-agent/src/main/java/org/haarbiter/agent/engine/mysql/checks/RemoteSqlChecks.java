@@ -1,11 +1,11 @@
 package org.haarbiter.agent.engine.mysql.checks;
 
 import static org.haarbiter.agent.engine.inspect.ServerInspector.AGENT_USER;
-import static org.haarbiter.agent.engine.inspect.ServerInspector.REPLICATION_USER;
 
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.regex.Matcher;
@@ -64,18 +64,9 @@ public final class RemoteSqlChecks implements CheckRunner {
             MariadbEligibilityChecks.checkDynamicSettings(this, hasSource);
             MysqlEligibilityChecks.checkStartOptions(this, "slave_skip_errors", dialect);
         }
-        runAdvisory(
-                "durability settings",
-                (session, deadline, found) ->
-                        durabilityProblems.addAll(DurabilityChecks.run(dialect, false, session, deadline)));
-        runAdvisory(
-                "security settings",
-                (session, deadline, found) -> SecurityChecks.runRemotely(dialect, session, deadline, found.problems()));
-        runAdvisory("init_file", (session, deadline, found) -> {
-            if (!session.run(InitFileCheck.SQL, deadline).get(0).text(0, 0).isEmpty()) {
-                skipped.add(SkippedCheck.onHost("whether init_file undoes the fence"));
-            }
-        });
+        SqlChecks checks = new SqlChecks(dialect, null);
+        checks.run(this);
+        require("MyISAM and MEMORY tables", "REFERENCES", "SELECT");
         if (hasAny("EVENT")) {
             runAdvisory(
                     "scheduled events",
@@ -83,14 +74,14 @@ public final class RemoteSqlChecks implements CheckRunner {
         } else {
             skipped.add(new SkippedCheck("scheduled events", "needs EVENT ON *.*, which is not read-only", true));
         }
-        checkAccounts();
+        config = Objects.requireNonNullElse(checks.accountsConfig(), ConfigSnapshot.UNKNOWN);
         runAdvisory(
                 "configuration drift",
                 (session, deadline, found) -> SqlConfigReader.parse(session.run(SqlConfigReader.SQL, deadline))
                         .settings()
                         .forEach((name, value) -> config = config.with(name, value)));
-        checkTables();
-        skipped.add(SkippedCheck.onHost("disks, configuration files, rebuild tools and long-held locks"));
+        config = checks.withTables(config);
+        skipped.addAll(checks.skipped());
         skipped.add(SkippedCheck.onHost("the agent's account, and replication logins and TLS between the members"));
     }
 
@@ -118,30 +109,6 @@ public final class RemoteSqlChecks implements CheckRunner {
                 || Stream.of(privileges).anyMatch(globalPrivileges::contains);
     }
 
-    private void checkAccounts() throws MysqlException {
-        runAdvisory("accounts", (session, deadline, found) -> {
-            AccountChecks accounts = new AccountChecks(AGENT_USER, REPLICATION_USER, dialect);
-            QueryResult rows = session.run(accounts.sql(), deadline).get(0);
-            if (rows.size() <= 1) {
-                skipped.add(SkippedCheck.failed("accounts", "needs SELECT ON mysql.*"));
-                return;
-            }
-            accounts.read(rows, session.serverVersion());
-            accounts.readRoles(session.run(accounts.rolesSql(), deadline));
-            found.problems().addAll(accounts.problems());
-            config = accounts.configSnapshot();
-        });
-    }
-
-    private void checkTables() throws MysqlException {
-        require("MyISAM and MEMORY tables", "REFERENCES", "SELECT");
-        runAdvisory("tables and schema drift", (session, deadline, found) -> {
-            TableChecks tables = new TableChecks(session, deadline, dialect);
-            tables.check(session.run(tables.sql(), deadline), found.problems());
-            config = tables.addTo(config);
-        });
-    }
-
     @Override
     public boolean runBlocking(String subject, Check check) throws MysqlException {
         return runAdvisory(subject, check);
@@ -162,7 +129,7 @@ public final class RemoteSqlChecks implements CheckRunner {
             return false;
         }
         problems.addAll(found.blockers());
-        problems.addAll(found.problems());
+        (subject.equals(SqlChecks.DURABILITY) ? durabilityProblems : problems).addAll(found.problems());
         return true;
     }
 
