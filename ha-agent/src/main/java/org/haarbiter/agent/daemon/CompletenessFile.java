@@ -1,11 +1,11 @@
 package org.haarbiter.agent.daemon;
 
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Map;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
-import org.haarbiter.agent.engine.disk.DurableFiles;
+import org.haarbiter.agent.engine.disk.StateFile;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -16,22 +16,20 @@ import org.slf4j.LoggerFactory;
 final class CompletenessFile {
     private static final Logger LOG = LoggerFactory.getLogger(CompletenessFile.class);
 
-    private final Path file;
+    private final StateFile file;
     private String saved = "";
 
-    /**
-     * Uses a file in the given directory.
-     *
-     * @param directory the directory, which must exist
-     */
     CompletenessFile(Path directory) {
-        this.file = directory.resolve("data-complete");
+        this.file = new StateFile(directory, "data-complete");
     }
 
     /** Reads which server process had complete data; empty if none is known. */
     String read() throws IOException {
-        if (Files.exists(file)) {
-            saved = Files.readString(file).strip();
+        try {
+            StateFile.Values values = file.read();
+            saved = values == null ? "" : values.text("marker");
+        } catch (StateFile.DamagedException e) {
+            LOG.warn("{}, so no server process is known to have complete data", e.getMessage());
         }
         return saved;
     }
@@ -52,7 +50,7 @@ final class CompletenessFile {
     private void write(String marker) {
         try {
             // Synced, so that a record of data loss survives a host crash.
-            DurableFiles.replace(file, marker + "\n");
+            file.write(Map.of("marker", marker));
         } catch (IOException e) {
             LOG.warn(
                     "cannot write {}, so the next agent will not know that the server's data is complete: {}",

@@ -2,11 +2,11 @@ package org.haarbiter.agent.daemon;
 
 import java.io.IOException;
 import java.net.InetAddress;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import org.haarbiter.agent.engine.disk.DurableFiles;
+import java.util.Map;
+import java.util.stream.Collectors;
+import org.haarbiter.agent.engine.disk.StateFile;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.transport.AddressCache;
 import org.haarbiter.common.transport.HostNames;
@@ -28,10 +28,12 @@ final class OwnAddressFile {
         try {
             List<InetAddress> addresses = List.of(InetAddress.getAllByName(address.host()));
             AddressCache.put(address.host(), addresses);
-            StringBuilder text = new StringBuilder(address.host() + "\n");
-            addresses.forEach(each -> text.append(each.getHostAddress()).append('\n'));
-            Files.createDirectories(settings.stateDirectory());
-            DurableFiles.replace(file(settings), text.toString());
+            file(settings)
+                    .write(Map.of(
+                            "host",
+                            address.host(),
+                            "addresses",
+                            addresses.stream().map(InetAddress::getHostAddress).collect(Collectors.joining(" "))));
         } catch (IOException e) {
             LOG.warn(
                     "cannot save the IP address of {}, so a fence after a crash will need the resolver: {}",
@@ -43,15 +45,17 @@ final class OwnAddressFile {
     /** Makes engines that are opened later use the saved addresses, if they still belong to this host. */
     static void load(AgentSettings settings) {
         HostPort address = settings.identity().address();
-        if (address.numeric() || !Files.exists(file(settings))) {
+        if (address.numeric()) {
             return;
         }
         try {
-            List<String> lines = Files.readAllLines(file(settings));
-            if (lines.size() > 1 && lines.get(0).equals(address.host())) {
+            StateFile.Values values = file(settings).read();
+            if (values != null
+                    && values.text("host").equals(address.host())
+                    && !values.text("addresses").isEmpty()) {
                 List<InetAddress> addresses = new ArrayList<>();
-                for (String line : lines.subList(1, lines.size())) {
-                    addresses.add(InetAddress.getByName(line));
+                for (String each : values.text("addresses").split(" ", -1)) {
+                    addresses.add(InetAddress.getByName(each));
                 }
                 HostNames.requireLocal(address, addresses.get(0));
                 AddressCache.put(address.host(), addresses);
@@ -61,7 +65,7 @@ final class OwnAddressFile {
         }
     }
 
-    private static Path file(AgentSettings settings) {
-        return settings.stateDirectory().resolve("own-address");
+    private static StateFile file(AgentSettings settings) {
+        return new StateFile(settings.stateDirectory(), "own-address");
     }
 }

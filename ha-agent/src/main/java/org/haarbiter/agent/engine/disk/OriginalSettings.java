@@ -1,15 +1,10 @@
 package org.haarbiter.agent.engine.disk;
 
 import java.io.IOException;
-import java.io.StringReader;
-import java.io.StringWriter;
-import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Map;
 import java.util.NavigableMap;
-import java.util.Properties;
 import java.util.TreeMap;
 import org.haarbiter.agent.engine.EngineException;
 
@@ -18,26 +13,21 @@ import org.haarbiter.agent.engine.EngineException;
  * is durable when it returns. Each method throws {@link EngineException} if the file cannot be read or written. Thread-safe.
  */
 public final class OriginalSettings {
-    private final Path file;
+    private final StateFile file;
 
     /** Uses a file in the agent's state directory, which is created by the first write. */
     public OriginalSettings(Path stateDirectory) {
-        this.file = stateDirectory.resolve("original-settings");
+        this.file = new StateFile(stateDirectory, "original-settings");
     }
 
     /** The stored values by name; empty if nothing is stored. */
     public synchronized NavigableMap<String, String> read() throws EngineException {
-        NavigableMap<String, String> values = new TreeMap<>();
-        Properties properties = new Properties();
         try {
-            properties.load(new StringReader(Files.readString(file)));
-        } catch (NoSuchFileException e) {
-            return values;
-        } catch (IOException | IllegalArgumentException e) {
+            StateFile.Values values = file.read();
+            return values == null ? new TreeMap<>() : values.byName();
+        } catch (IOException e) {
             throw failure("read", e);
         }
-        properties.forEach((name, value) -> values.put((String) name, (String) value));
-        return values;
     }
 
     /** Stores the values whose names are not stored yet: the first value of a setting is the original one. */
@@ -60,24 +50,15 @@ public final class OriginalSettings {
     /** Deletes all values. */
     public synchronized void delete() throws EngineException {
         try {
-            if (Files.deleteIfExists(file)) {
-                DurableFiles.syncDirectory(file.toAbsolutePath().resolveSibling(""));
-            }
+            file.delete();
         } catch (IOException e) {
             throw failure("delete", e);
         }
     }
 
     private void write(Map<String, String> values) throws EngineException {
-        Properties properties = new Properties();
-        properties.putAll(values);
-        StringWriter text = new StringWriter();
         try {
-            properties.store(text, "The server's settings before its adoption. 'hactl release' restores them.");
-            DurableFiles.replace(
-                    file,
-                    text.toString(),
-                    PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
+            file.write(values, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
         } catch (IOException e) {
             throw failure("write", e);
         }

@@ -1,18 +1,16 @@
 package org.haarbiter.agent.engine.redis;
 
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryIteratorException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
-import java.util.List;
+import java.util.Map;
 import java.util.function.Supplier;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import org.haarbiter.agent.engine.disk.DurableFiles;
+import org.haarbiter.agent.engine.disk.StateFile;
 import org.haarbiter.common.model.PriorPosition;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.common.model.position.ReplicationProtocol;
@@ -57,8 +55,7 @@ final class AofRollbackDetector {
 
     private record Sample(long bytes, long nanos) {}
 
-    private final Path stateDirectory;
-    private final Path file;
+    private final StateFile file;
     private final Supplier<@Nullable Path> dataDirectory;
     private final ArrayDeque<Sample> unflushed = new ArrayDeque<>();
     private @Nullable Progress progress;
@@ -74,8 +71,7 @@ final class AofRollbackDetector {
 
     /** @param dataDirectory supplies the server's working directory; null while it is unknown */
     AofRollbackDetector(Path stateDirectory, Supplier<@Nullable Path> dataDirectory) {
-        this.stateDirectory = stateDirectory;
-        this.file = stateDirectory.resolve("aof-progress");
+        this.file = new StateFile(stateDirectory, "aof-progress");
         this.dataDirectory = dataDirectory;
         this.progress = read(file);
         this.saved = progress;
@@ -206,14 +202,23 @@ final class AofRollbackDetector {
             return;
         }
         try {
-            Files.createDirectories(stateDirectory);
-            DurableFiles.replace(
-                    file,
-                    current.instance() + "\n" + current.position() + "\n" + current.bytes() + "\n"
-                            + current.flushedBytes() + "\n"
-                            + current.generation() + "\n" + current.prior().position() + "\n"
-                            + current.prior().slack() + "\n"
-                            + current.prior().rolledBack() + "\n");
+            file.write(Map.of(
+                    "instance",
+                    current.instance(),
+                    "position",
+                    current.position(),
+                    "bytes",
+                    current.bytes(),
+                    "flushed-bytes",
+                    current.flushedBytes(),
+                    "generation",
+                    current.generation(),
+                    "prior-position",
+                    current.prior().position(),
+                    "prior-slack",
+                    current.prior().slack(),
+                    "prior-rolled-back",
+                    current.prior().rolledBack()));
             saved = current;
             saveFailed = false;
         } catch (IOException e) {
@@ -267,24 +272,21 @@ final class AofRollbackDetector {
         return ReplicationProtocol.REDIS.parse(position);
     }
 
-    private static @Nullable Progress read(Path file) {
+    private static @Nullable Progress read(StateFile file) {
         try {
-            List<String> lines = Files.readAllLines(file, StandardCharsets.UTF_8);
-            if (lines.size() != 8) {
-                throw new IllegalArgumentException("expected 8 lines, got " + lines.size());
-            }
-            return new Progress(
-                    lines.get(0),
-                    parse(lines.get(1)).toString(),
-                    Long.parseLong(lines.get(2)),
-                    Long.parseLong(lines.get(3)),
-                    Long.parseLong(lines.get(4)),
-                    new PriorPosition(
-                            parse(lines.get(5)).toString(),
-                            Long.parseLong(lines.get(6)),
-                            Boolean.parseBoolean(lines.get(7))));
-        } catch (NoSuchFileException e) {
-            return null;
+            StateFile.Values values = file.read();
+            return values == null
+                    ? null
+                    : new Progress(
+                            values.text("instance"),
+                            parse(values.text("position")).toString(),
+                            values.number("bytes"),
+                            values.number("flushed-bytes"),
+                            values.number("generation"),
+                            new PriorPosition(
+                                    parse(values.text("prior-position")).toString(),
+                                    values.number("prior-slack"),
+                                    values.flag("prior-rolled-back")));
         } catch (IOException | IllegalArgumentException e) {
             LOG.warn("Cannot read {}, so a restored append-only file may go unnoticed: {}", file, e.toString());
             return null;

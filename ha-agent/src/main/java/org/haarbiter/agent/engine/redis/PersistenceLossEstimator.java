@@ -1,13 +1,10 @@
 package org.haarbiter.agent.engine.redis;
 
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.util.List;
+import java.util.Map;
 import java.util.function.Supplier;
-import org.haarbiter.agent.engine.disk.DurableFiles;
+import org.haarbiter.agent.engine.disk.StateFile;
 import org.haarbiter.common.model.PriorPosition;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -42,8 +39,7 @@ final class PersistenceLossEstimator {
      */
     private record State(String instance, long lostMillis, String fsyncPolicy, boolean caughtUp) {}
 
-    private final Path directory;
-    private final Path file;
+    private final StateFile file;
     private final AofRollbackDetector rollbackDetector;
     private volatile @Nullable State state;
     private @Nullable State saved;
@@ -60,25 +56,22 @@ final class PersistenceLossEstimator {
     /** @param dataDirectory supplies the server's working directory; null while it is unknown */
     PersistenceLossEstimator(Path stateDirectory, Supplier<@Nullable Path> dataDirectory) {
         this.rollbackDetector = new AofRollbackDetector(stateDirectory, dataDirectory);
-        this.directory = stateDirectory;
-        this.file = stateDirectory.resolve("persistence");
+        this.file = new StateFile(stateDirectory, "persistence");
         this.state = read();
         this.saved = state;
     }
 
     private @Nullable State read() {
         try {
-            List<String> lines = Files.readAllLines(file, StandardCharsets.UTF_8);
-            return lines.size() == 4
-                    ? new State(
-                            lines.get(0),
-                            Long.parseLong(lines.get(1)),
-                            lines.get(2),
-                            Boolean.parseBoolean(lines.get(3)))
-                    : null;
-        } catch (NoSuchFileException e) {
-            return null;
-        } catch (IOException | NumberFormatException e) {
+            StateFile.Values values = file.read();
+            return values == null
+                    ? null
+                    : new State(
+                            values.text("instance"),
+                            values.number("lost-millis"),
+                            values.text("fsync-policy"),
+                            values.flag("caught-up"));
+        } catch (IOException e) {
             // An unknown state is safe: at worst an operator has to decide.
             LOG.warn("cannot read {}, so the data loss from a server restart is unknown: {}", file, e.toString());
             return null;
@@ -175,11 +168,15 @@ final class PersistenceLossEstimator {
             return;
         }
         try {
-            Files.createDirectories(directory);
-            DurableFiles.replace(
-                    file,
-                    current.instance() + "\n" + current.lostMillis() + "\n" + current.fsyncPolicy() + "\n"
-                            + current.caughtUp() + "\n");
+            file.write(Map.of(
+                    "instance",
+                    current.instance(),
+                    "lost-millis",
+                    current.lostMillis(),
+                    "fsync-policy",
+                    current.fsyncPolicy(),
+                    "caught-up",
+                    current.caughtUp()));
             saved = current;
         } catch (IOException e) {
             LOG.warn("cannot write {}, so the data loss from a server restart will be unknown: {}", file, e.toString());

@@ -3,10 +3,10 @@ package org.haarbiter.agent.engine.redis;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import org.haarbiter.agent.engine.disk.DurableFiles;
+import java.util.Map;
+import org.haarbiter.agent.engine.disk.StateFile;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.transport.AddressCache;
@@ -23,18 +23,18 @@ final class SourceNames {
 
     private record Source(HostPort name, HostPort address) {}
 
-    private final Path file;
+    private final StateFile file;
     private volatile @Nullable Source current;
 
     /** Still needed for responses that were sent before the source changed. */
     private volatile @Nullable Source previous;
 
     SourceNames(Path stateDirectory) {
-        this.file = stateDirectory.resolve("source-address");
+        this.file = new StateFile(stateDirectory, "source-address");
         try {
-            List<String> lines = Files.exists(file) ? Files.readAllLines(file) : List.of();
-            if (lines.size() == 2) {
-                Source saved = new Source(HostPort.parse(lines.get(0)), HostPort.parse(lines.get(1)));
+            StateFile.Values values = file.read();
+            if (values != null) {
+                Source saved = new Source(HostPort.parse(values.text("name")), HostPort.parse(values.text("address")));
                 current = saved;
                 if (AddressCache.lastKnown(saved.name().host()).isEmpty()) {
                     AddressCache.put(saved.name().host(), AddressCache.get(saved.address(), 0));
@@ -82,7 +82,7 @@ final class SourceNames {
         Source source = current;
         try {
             if (source != null) {
-                DurableFiles.replace(file, source.name() + "\n" + source.address() + "\n");
+                file.write(Map.of("name", source.name(), "address", source.address()));
             }
         } catch (IOException e) {
             LOG.warn(

@@ -1,12 +1,11 @@
 package org.haarbiter.agent.engine.mysql.workarounds;
 
 import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.util.Map;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
-import org.haarbiter.agent.engine.disk.DurableFiles;
+import org.haarbiter.agent.engine.disk.StateFile;
 import org.haarbiter.common.model.position.MariadbGtidSet;
 import org.haarbiter.common.model.position.Position;
 import org.slf4j.Logger;
@@ -22,8 +21,7 @@ public final class CancelledCommitTracker {
 
     private static final long UNKNOWN = -1;
 
-    private final Path stateDirectory;
-    private final Path file;
+    private final StateFile file;
     private volatile String position = "";
     private long lastCount = UNKNOWN;
 
@@ -35,12 +33,12 @@ public final class CancelledCommitTracker {
 
     /** Reads the record of a previous agent, if any. */
     public CancelledCommitTracker(Path stateDirectory) {
-        this.stateDirectory = stateDirectory;
-        this.file = stateDirectory.resolve("cancelled-commits");
+        this.file = new StateFile(stateDirectory, "cancelled-commits");
         try {
-            position = MariadbGtidSet.parse(Files.readString(file).strip()).toString();
-        } catch (NoSuchFileException e) {
-            LOG.debug("no cancelled commits are recorded");
+            StateFile.Values values = file.read();
+            if (values != null) {
+                position = MariadbGtidSet.parse(values.text("position")).toString();
+            }
         } catch (IOException | IllegalArgumentException e) {
             LOG.error("cannot read {}, so any commit of the server may have been cancelled: {}", file, e.toString());
             damaged = true;
@@ -69,8 +67,7 @@ public final class CancelledCommitTracker {
                     "commits up to {} may have succeeded without an ack, because a waiting session was killed",
                     position);
             try {
-                Files.createDirectories(stateDirectory);
-                DurableFiles.replace(file, position + "\n");
+                file.write(Map.of("position", position));
             } catch (IOException e) {
                 LOG.error("cannot record the cancelled commits in {}", file, e);
             }
@@ -101,7 +98,7 @@ public final class CancelledCommitTracker {
         if (!position.isEmpty()) {
             position = "";
             try {
-                DurableFiles.delete(file);
+                file.delete();
             } catch (IOException e) {
                 LOG.error("cannot delete {}", file, e);
             }
