@@ -285,6 +285,11 @@ public final class MariadbEngine extends SqlEngine {
                 logState.text(0, 2).equals("0"));
     }
 
+    @Override
+    protected void retryStateWrites() {
+        cancelledCommits.retryWrite();
+    }
+
     /** After a failed rotation, {@code log_bin} still shows 1. SHOW MASTER STATUS would block behind waiting commits. */
     @Override
     public String verifyLogSql() {

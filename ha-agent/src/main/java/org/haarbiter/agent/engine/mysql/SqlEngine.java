@@ -277,8 +277,12 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
                 (observation.state() == ServerState.RUNNING || observation.state() == ServerState.REJECTING)
                         && serverProbe.isVersionSupported());
         rebuilds.detectLogReset(observation);
+        retryStateWrites();
         return rebuilds.withRebuildProblem(observation);
     }
+
+    /** Repeats the engine's failed writes to the state directory. Called after every probe, even if the server is down. */
+    protected void retryStateWrites() {}
 
     @Override
     public final @Nullable ConnectivityFailure checkConnectivity(HostPort server, Duration timeout) {

@@ -28,6 +28,9 @@ public final class CancelledCommitTracker {
     /** True if the stored position is unreadable. The server's next position replaces it. */
     private boolean damaged;
 
+    /** True while {@link #position} exists only in memory. */
+    private volatile boolean unwritten;
+
     /** True while the agent's own fence kills sessions, whose clients it has disconnected first. */
     private boolean fenced;
 
@@ -67,11 +70,33 @@ public final class CancelledCommitTracker {
                     "commits up to {} may have succeeded without an ack, because a waiting session was killed",
                     position);
             try {
-                file.write(Map.of("position", position));
+                write();
             } catch (IOException e) {
+                unwritten = true;
                 LOG.error("cannot record the cancelled commits in {}", file, e);
             }
         }
+    }
+
+    /** Writes a record that so far exists only in memory, if the disk now allows it. Otherwise the agent's restart would lose it. */
+    public void retryWrite() {
+        if (!unwritten) {
+            return;
+        }
+        synchronized (this) {
+            try {
+                if (unwritten) {
+                    write();
+                }
+            } catch (IOException e) {
+                LOG.debug("{} still cannot be written", file, e);
+            }
+        }
+    }
+
+    private void write() throws IOException {
+        file.write(Map.of("position", position));
+        unwritten = false;
     }
 
     /** Records that the server's process has changed. */
@@ -95,6 +120,7 @@ public final class CancelledCommitTracker {
 
     /** Forgets the cancelled commits, because the server has become a replica of a primary that has all its data. */
     public synchronized void clear() {
+        unwritten = false;
         if (!position.isEmpty()) {
             position = "";
             try {

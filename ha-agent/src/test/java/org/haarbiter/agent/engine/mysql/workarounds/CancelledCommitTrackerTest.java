@@ -1,0 +1,54 @@
+package org.haarbiter.agent.engine.mysql.workarounds;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import org.haarbiter.common.model.position.MariadbGtidSet;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class CancelledCommitTrackerTest {
+    private static final String LOGGED = "0-1-120";
+
+    @TempDir
+    Path parent;
+
+    @Test
+    void recordCountsAtOnceAndIsWrittenWhenTheDiskAllowsIt() throws IOException {
+        CancelledCommitTracker tracker = cancelWhileUnwritable();
+        assertThat(tracker.position()).isEqualTo(LOGGED);
+        tracker.retryWrite();
+        assertThat(new CancelledCommitTracker(directory()).position()).isEqualTo(LOGGED);
+    }
+
+    @Test
+    void clearedRecordIsNotWritten() throws IOException {
+        CancelledCommitTracker tracker = cancelWhileUnwritable();
+        tracker.clear();
+        tracker.retryWrite();
+        assertThat(directory()).doesNotExist();
+    }
+
+    @Test
+    void damagedRecordCoversEverythingLogged() throws IOException {
+        Files.writeString(parent.resolve("cancelled-commits"), "position=0-1-1");
+        CancelledCommitTracker tracker = new CancelledCommitTracker(parent);
+        tracker.update(0, () -> MariadbGtidSet.parse(LOGGED), true, false);
+        assertThat(tracker.position()).isEqualTo(LOGGED);
+    }
+
+    private CancelledCommitTracker cancelWhileUnwritable() throws IOException {
+        CancelledCommitTracker tracker = new CancelledCommitTracker(directory());
+        Files.createFile(directory());
+        tracker.update(1, () -> MariadbGtidSet.parse(LOGGED), true, true);
+        tracker.retryWrite();
+        Files.delete(directory());
+        return tracker;
+    }
+
+    private Path directory() {
+        return parent.resolve("state");
+    }
+}
