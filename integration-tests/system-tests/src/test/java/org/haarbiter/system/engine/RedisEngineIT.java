@@ -237,6 +237,7 @@ class RedisEngineIT extends RedisContract {
                             && problem.toString().contains("appendonly is yes"))
                     .anyMatch(problem -> problem.code() == ProblemCode.REDIS_SENTINEL_ATTACHED
                             && problem.toString().contains("127.0."));
+            assertThat(node.probe().checks().sentinelAttached()).isTrue();
         }
     }
 
