@@ -154,7 +154,7 @@ public record SqlInspector(Credentials account, @Nullable Path ca, boolean maria
 
     private <T> T withSession(HostPort address, ReconnectingMysqlConnection.SessionTask<T> task)
             throws InspectionException {
-        try (MysqlConnection session = TcpSessions.open(address, verifier(), account, deadline())) {
+        try (MysqlConnection session = TcpSessions.openForInspection(address, verifier(), account, deadline())) {
             String rejection = SqlDialect.ofVersion(session.serverVersion()).versionRejection(session.serverVersion());
             if (rejection != null) {
                 throw new InspectionException(InspectionException.Kind.UNSUPPORTED, rejection, null);

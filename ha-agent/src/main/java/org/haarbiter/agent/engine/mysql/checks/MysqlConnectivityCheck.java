@@ -8,9 +8,9 @@ import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
-import org.haarbiter.agent.engine.mysql.client.RemoteMysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.SourceTlsVerifier;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
+import org.haarbiter.agent.engine.mysql.client.TcpSessions;
 import org.haarbiter.common.model.ConfigSnapshot;
 import org.haarbiter.common.model.ConnectivityFailure;
 import org.haarbiter.common.model.HostPort;
@@ -92,15 +92,10 @@ final class MysqlConnectivityCheck {
      */
     private @Nullable ConnectivityFailure logIn(
             SourceTlsVerifier verifier, @Nullable SqlServerIdentity localIdentity, boolean greetingOnly) {
-        try (RemoteMysqlConnection session = RemoteMysqlConnection.connect(server, verifier, deadline)) {
-            try {
-                session.login(settings.replication());
-                ConnectivityFailure failure = checkServer(session, localIdentity);
-                session.quit();
-                return failure;
-            } catch (MysqlException e) {
-                return greetingOnly && e.code() != HOST_NOT_ALLOWED && e.code() != HOST_BLOCKED ? null : toFailure(e);
-            }
+        try (MysqlConnection session = TcpSessions.open(server, verifier, settings.replication(), deadline)) {
+            return checkServer(session, localIdentity);
+        } catch (MysqlException e) {
+            return greetingOnly && e.code() != HOST_NOT_ALLOWED && e.code() != HOST_BLOCKED ? null : toFailure(e);
         } catch (IOException e) {
             return ConnectivityFailure.unreachable(ConnectFailure.message(server, e, "bind_address and port"));
         }
@@ -153,11 +148,11 @@ final class MysqlConnectivityCheck {
     }
 
     private @Nullable ConnectivityFailure checkServer(
-            RemoteMysqlConnection session, @Nullable SqlServerIdentity localIdentity) throws MysqlException {
+            MysqlConnection session, @Nullable SqlServerIdentity localIdentity) throws MysqlException {
         try {
             if (localIdentity != null) {
                 SqlServerIdentity remoteIdentity = SqlServerIdentity.of(
-                        session.run(SqlServerIdentity.sql(mariadb ? SqlDialect.MARIADB : SqlDialect.MYSQL))
+                        session.run(SqlServerIdentity.sql(mariadb ? SqlDialect.MARIADB : SqlDialect.MYSQL), deadline)
                                 .get(0));
                 if (remoteIdentity.location().equals(localIdentity.location())) {
                     return ConnectivityFailure.unreachable(server
@@ -167,9 +162,9 @@ final class MysqlConnectivityCheck {
                 if (conflict != null) {
                     return ConnectivityFailure.rejected(conflict);
                 }
-                remoteConfig = SqlConfigReader.parse(session.run(SqlConfigReader.SQL));
+                remoteConfig = SqlConfigReader.parse(session.run(SqlConfigReader.SQL, deadline));
             }
-            QueryResult grants = session.run("SHOW GRANTS").get(0);
+            QueryResult grants = session.run("SHOW GRANTS", deadline).get(0);
             for (int i = 0; i < grants.size(); i++) {
                 // Privileges granted through a role are not listed.
                 if (!grants.text(i, 0).contains(" ON ")

@@ -15,7 +15,6 @@ import org.haarbiter.agent.engine.mysql.client.LocalServer;
 import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
-import org.haarbiter.agent.engine.mysql.client.RemoteMysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.ServerState;
@@ -107,12 +106,12 @@ public final class RunningEvents {
         if (source == null) {
             update(own, false);
         } else if (!own.get(1).isEmpty() || !source.equals(askedSource)) {
-            try (RemoteMysqlConnection remote = local.openRemoteSession(
-                    source, local.settings().replication(), System.nanoTime() + SOURCE_TIMEOUT_NANOS)) {
-                if (update(remote.run(SQL), true)) {
+            long sourceDeadline = System.nanoTime() + SOURCE_TIMEOUT_NANOS;
+            try (MysqlConnection remote =
+                    local.openRemoteSession(source, local.settings().replication(), sourceDeadline)) {
+                if (update(remote.run(SQL, sourceDeadline), true)) {
                     askedSource = source;
                 }
-                remote.quit();
             } catch (IOException | MysqlException e) {
                 // The connectivity check reports a failed login, and EventScheduler the events that stay unknown.
                 LOG.debug("reading the events of {}", source, e);

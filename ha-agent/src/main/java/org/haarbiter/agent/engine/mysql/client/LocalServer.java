@@ -108,24 +108,21 @@ public final class LocalServer {
         return configInstalled;
     }
 
-    /** Logs in to another member's server as this server would as its replica. The deadline covers the whole session. */
-    public RemoteMysqlConnection openRemoteSession(HostPort server, Credentials account, long deadlineNanos)
+    /** Logs in to another member's server as this server would as its replica. The deadline covers the login. */
+    public MysqlConnection openRemoteSession(HostPort server, Credentials account, long deadlineNanos)
             throws IOException, MysqlException {
         boolean mariadb = dialect == SqlDialect.MARIADB;
         try {
             SourceTlsVerifier verifier = SourceTlsVerifier.of(settings.replicationTls(), mariadb);
             try {
-                return logIn(RemoteMysqlConnection.connect(server, verifier, deadlineNanos), account);
+                return TcpSessions.open(server, verifier, account, deadlineNanos);
             } catch (MysqlException e) {
                 if (verifier.usesTls() || e.kind() != MysqlException.Kind.REJECTED) {
                     throw e;
                 }
                 try {
                     // The server or the account may require encryption.
-                    return logIn(
-                            RemoteMysqlConnection.connect(
-                                    server, SourceTlsVerifier.encryptOnly(mariadb), deadlineNanos),
-                            account);
+                    return TcpSessions.open(server, SourceTlsVerifier.encryptOnly(mariadb), account, deadlineNanos);
                 } catch (MysqlException encrypted) {
                     e.addSuppressed(encrypted);
                     throw e;
@@ -133,17 +130,6 @@ public final class LocalServer {
             }
         } catch (GeneralSecurityException e) {
             throw new IOException("cannot use replication-ca-file: " + e.getMessage(), e);
-        }
-    }
-
-    private static RemoteMysqlConnection logIn(RemoteMysqlConnection connection, Credentials account)
-            throws IOException, MysqlException {
-        try {
-            connection.login(account);
-            return connection;
-        } catch (MysqlException e) {
-            connection.close();
-            throw e;
         }
     }
 

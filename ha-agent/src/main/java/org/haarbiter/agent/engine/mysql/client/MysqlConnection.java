@@ -47,6 +47,10 @@ public final class MysqlConnection implements AutoCloseable {
     private static final int MAX_PACKET_BYTES = 0xffffff;
     private static final byte COM_QUERY = 3;
     private static final byte COM_QUIT = 1;
+    private static final byte COM_BINLOG_DUMP = 0x12;
+
+    /** The offset of the first event in a binary log. */
+    private static final int FIRST_EVENT_OFFSET = 4;
 
     /** The client error code for an unsupported authentication plugin. */
     public static final int UNKNOWN_PLUGIN = 2059;
@@ -256,6 +260,22 @@ public final class MysqlConnection implements AutoCloseable {
         // After the write, so that the server works meanwhile.
         secrets = PasswordRedactor.findPasswords(sql);
         changeLog.onSent(sql);
+    }
+
+    /**
+     * Requests the oldest binary log from its start, as a replica does. Nothing is read, and only {@link #close} may follow.
+     *
+     * @param serverId unsigned; the server disconnects any other replica with this ID
+     */
+    public void requestBinlogDump(int serverId) throws MysqlException {
+        ByteArrayOutputStream out = new ByteArrayOutputStream();
+        out.write(COM_BINLOG_DUMP);
+        writeInt(out, FIRST_EVENT_OFFSET, 4);
+        // No flags, and no file name.
+        writeInt(out, 0, 2);
+        writeInt(out, serverId, 4);
+        sequence = 0;
+        write(out.toByteArray());
     }
 
     /** Ends an idle session, so that the server does not log an aborted connection. Call {@link #close} next. */

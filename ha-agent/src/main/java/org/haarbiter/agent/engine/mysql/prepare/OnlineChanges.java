@@ -8,7 +8,6 @@ import org.haarbiter.agent.engine.mysql.client.LocalServer;
 import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
-import org.haarbiter.agent.engine.mysql.client.RemoteMysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.settings.Credentials;
@@ -103,13 +102,13 @@ final class OnlineChanges {
     private void catchUp(SqlServerState server) throws EngineException, MysqlException {
         Credentials account = local.settings().replication();
         QueryResult position;
-        try (RemoteMysqlConnection source = local.openRemoteSession(server.source(), account, deadline)) {
+        try (MysqlConnection source = local.openRemoteSession(server.source(), account, deadline)) {
             while (server.isMysql() && hasTransactionsOfPreviousMode(source)) {
                 pause("the source has finished the transactions of its previous gtid_mode", deadline);
             }
-            String version = source.run("SELECT @@version").get(0).text(0, 0);
-            position = source.run(server.dialect().binaryLogStatusSql(version)).get(0);
-            source.quit();
+            String version = source.run("SELECT @@version", deadline).get(0).text(0, 0);
+            position = source.run(server.dialect().binaryLogStatusSql(version), deadline)
+                    .get(0);
         } catch (IOException | MysqlException e) {
             throw new EngineException(
                     "reading the binary log position of " + server.source() + " as " + account.user() + ": "
@@ -127,13 +126,16 @@ final class OnlineChanges {
         }
     }
 
-    private static boolean hasTransactionsOfPreviousMode(RemoteMysqlConnection source) throws MysqlException {
-        QueryResult gtids =
-                source.run("SELECT @@global.gtid_mode, @@global.gtid_owned").get(0);
+    private boolean hasTransactionsOfPreviousMode(MysqlConnection source) throws MysqlException {
+        QueryResult gtids = source.run("SELECT @@global.gtid_mode, @@global.gtid_owned", deadline)
+                .get(0);
         String counter = "Ongoing_anonymous_transaction_count";
         return gtids.text(0, 0).startsWith("OFF")
                 ? !gtids.text(0, 1).isEmpty()
-                : source.run("SHOW GLOBAL STATUS LIKE '" + counter + "'").get(0).number(counter, 0) > 0;
+                : source.run("SHOW GLOBAL STATUS LIKE '" + counter + "'", deadline)
+                                .get(0)
+                                .number(counter, 0)
+                        > 0;
     }
 
     /** Restores the options of the default channel. */
@@ -175,8 +177,8 @@ final class OnlineChanges {
 
     /** False if the source rejects the account, which may have been dropped or given a new password since the adoption. */
     private boolean canLogIn(HostPort source, Credentials account) throws EngineException {
-        try (RemoteMysqlConnection connection = local.openRemoteSession(source, account, deadline)) {
-            connection.quit();
+        try {
+            local.openRemoteSession(source, account, deadline).close();
             return true;
         } catch (IOException | MysqlException e) {
             if (e instanceof MysqlException cause

@@ -3,11 +3,12 @@ package org.haarbiter.agent.engine.mysql.workarounds;
 import java.io.IOException;
 import java.security.GeneralSecurityException;
 import java.util.concurrent.locks.LockSupport;
+import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
 import org.haarbiter.agent.engine.mysql.client.ReconnectingMysqlConnection;
-import org.haarbiter.agent.engine.mysql.client.RemoteMysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.SourceTlsVerifier;
+import org.haarbiter.agent.engine.mysql.client.TcpSessions;
 import org.haarbiter.agent.engine.mysql.replication.ReplicaStatus;
 import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.common.model.Problem;
@@ -83,10 +84,9 @@ final class StuckDumpThreadResolver {
         LOG.warn(
                 "a stuck binary log dump thread keeps its replica from connecting: connecting briefly as a replica to unblock it");
         long deadline = System.nanoTime() + ATTACH_TIMEOUT_NANOS;
-        try (RemoteMysqlConnection session =
-                RemoteMysqlConnection.connect(settings.address(), tlsVerifier(), deadline)) {
-            session.login(settings.replication());
-            session.run(REPLICA_INIT_SQL);
+        try (MysqlConnection session =
+                TcpSessions.open(settings.address(), tlsVerifier(), settings.replication(), deadline)) {
+            session.run(REPLICA_INIT_SQL, deadline);
             // Use one of the highest server IDs, and a different one each time: this dump thread may get stuck too.
             session.requestBinlogDump(-stuckProbes);
             try {
@@ -112,8 +112,7 @@ final class StuckDumpThreadResolver {
     }
 
     /** Kills the agent's replica session immediately, so that the next probe does not count it. */
-    private static void detach(
-            ReconnectingMysqlConnection connection, ServerProcess server, RemoteMysqlConnection session)
+    private static void detach(ReconnectingMysqlConnection connection, ServerProcess server, MysqlConnection session)
             throws MysqlException {
         try {
             connection.run(server, "KILL " + session.connectionId(), System.nanoTime() + ATTACH_TIMEOUT_NANOS);

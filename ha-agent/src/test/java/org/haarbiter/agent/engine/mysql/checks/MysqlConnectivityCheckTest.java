@@ -31,9 +31,9 @@ import org.haarbiter.agent.engine.ServerTimeouts;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
 import org.haarbiter.agent.engine.mysql.client.RebuildSettings;
-import org.haarbiter.agent.engine.mysql.client.RemoteMysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.ReplicationTls;
 import org.haarbiter.agent.engine.mysql.client.SourceTlsVerifier;
+import org.haarbiter.agent.engine.mysql.client.TcpSessions;
 import org.haarbiter.common.model.ConnectivityFailure;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.settings.Credentials;
@@ -189,13 +189,12 @@ class MysqlConnectivityCheckTest {
 
     @Test
     void unresponsiveServerTimesOut() throws Exception {
-        try (ServerSocket listener = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
-                RemoteMysqlConnection connection = RemoteMysqlConnection.connect(
-                        new HostPort("127.0.0.1", listener.getLocalPort()),
-                        SourceTlsVerifier.of(ReplicationTls.NONE, false),
-                        System.nanoTime() + TimeUnit.SECONDS.toNanos(1))) {
+        try (ServerSocket listener = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+            HostPort address = new HostPort("127.0.0.1", listener.getLocalPort());
+            SourceTlsVerifier verifier = SourceTlsVerifier.of(ReplicationTls.NONE, false);
+            long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(1);
             assertThatExceptionOfType(MysqlException.class)
-                    .isThrownBy(() -> connection.login(new Credentials("repl", PASSWORD)))
+                    .isThrownBy(() -> TcpSessions.open(address, verifier, new Credentials("repl", PASSWORD), deadline))
                     .matches(e -> e.kind() == MysqlException.Kind.TIMEOUT);
         }
     }

@@ -26,7 +26,10 @@ class MysqlConnectionFuzzTest {
     @Test
     void parsesOrRejectsArbitraryResponses() {
         String column = "\3def\0\0\0\1a\0\14?\0\1\0\0\0\u00fd\0\0\0\0\0";
+        String hugeLength = "\u00fe\0\0\0p\0\0\0\0";
         List<byte[]> samples = List.of(
+                packets(GREETING + "mysql_native_password\0", OK, hugeLength, column, EOF),
+                packets(GREETING + "mysql_native_password\0", OK, "\2", column, column, EOF, "\1x" + hugeLength, EOF),
                 packets(GREETING + "mysql_native_password\0", OK, "\1", column, EOF, "\1x", EOF),
                 packets(GREETING + "caching_sha2_password\0", "\1\3", OK, OK),
                 packets(GREETING + "caching_sha2_password\0", "\1\4", "\1-----BEGIN PUBLIC KEY-----", OK, OK),
@@ -37,21 +40,15 @@ class MysqlConnectionFuzzTest {
     }
 
     @Test
-    void driverParsesOrRejectsArbitraryResponses() {
+    void driverAcceptsOrRejectsArbitraryLogins() {
         String greeting = "\n8.4.0\0____abcdefgh\0\0\u0082-\2\0\u000b\1\25__________abcdefghijkl\0";
         String login = greeting + "mysql_native_password\0";
-        String column = "\3def\0\0\0\1a\0\14?\0\1\0\0\0\u00fd\0\0\0\0\0";
-        String end = "\u00fe\0\0\2\0\0\0";
-        String hugeLength = "\u00fe\0\0\0p\0\0\0\0";
         List<byte[]> samples = List.of(
-                packets(login, OK, "\1", column, "\1x", end),
-                packets(login, OK, hugeLength, column, end),
-                packets(login, OK, "\2", column, column, "\1x" + hugeLength, end),
-                packets(greeting + "caching_sha2_password\0", "\1\3", OK, OK),
-                packets(greeting + "caching_sha2_password\0", "\1\4", "\1-----BEGIN PUBLIC KEY-----", OK, OK),
-                packets(greeting + "other\0", "\u00femysql_native_password\0abcdefghijklmnopqrst\0", OK, OK),
-                packets(login, "\u00ff\25\4#28000Access denied"),
-                packets(login, OK, "\u00ff\25\4#42000No"));
+                packets(login, OK),
+                packets(greeting + "caching_sha2_password\0", "\1\3", OK),
+                packets(greeting + "caching_sha2_password\0", "\1\4", "\1-----BEGIN PUBLIC KEY-----", OK),
+                packets(greeting + "other\0", "\u00femysql_native_password\0abcdefghijklmnopqrst\0", OK),
+                packets(login, "\u00ff\25\4#28000Access denied"));
         Fuzz.run("mysql-remote", samples, 2 << 20, MysqlConnectionFuzzTest::readRemote);
     }
 
@@ -74,10 +71,11 @@ class MysqlConnectionFuzzTest {
                 return OutputStream.nullOutputStream();
             }
         };
-        try (RemoteMysqlConnection session = new RemoteMysqlConnection(new SourceSocketFactory(
-                socket, new HostPort("127.0.0.1", 1), SourceTlsVerifier.of(ReplicationTls.NONE, false)))) {
-            session.login(new Credentials("repl", "secret"));
-            session.run("SELECT 1");
+        try (socket) {
+            TcpSessions.logIn(
+                    new SourceSocketFactory(
+                            socket, new HostPort("127.0.0.1", 1), SourceTlsVerifier.of(ReplicationTls.NONE, false)),
+                    new Credentials("repl", "secret"));
             return "accepted";
         } catch (MysqlException e) {
             return e.kind().name().toLowerCase(Locale.ROOT);
