@@ -162,6 +162,9 @@ final class SqlObserver implements AutoCloseable {
             lastStatus = status;
             statusFresh = true;
             lagEstimator.update(status, probe.applied(), System.nanoTime());
+            if (probe.writable()) {
+                stallResolver.guardCommits(statusConnection, server, status, lagEstimator.waitingMillis(), deadline);
+            }
             verifyLog(server, probe.writable(), deadline);
             replicaReader.refresh(statusConnection, server, status.semiSync().syncReplicas(), deadline);
             if (probe.writable()) {

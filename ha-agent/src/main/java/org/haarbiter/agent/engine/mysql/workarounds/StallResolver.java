@@ -60,6 +60,22 @@ public final class StallResolver implements AutoCloseable {
     }
 
     /**
+     * Keeps a query timeout from completing the stalled commits of a writable server. That is a race with the client, so call it before any
+     * statement that may wait. The parameters are those of {@link #onWritable}.
+     */
+    public void guardCommits(
+            ReconnectingMysqlConnection connection,
+            ServerProcess server,
+            ReplicaStatus status,
+            long waitingMillis,
+            long deadline)
+            throws MysqlException {
+        if (commitGuard != null && local.isAdopted()) {
+            commitGuard.check(connection, server, status.semiSync(), waitingMillis, deadline);
+        }
+    }
+
+    /**
      * Detects stalls of a writable server, and resolves them if the server is adopted.
      *
      * @param waitingMillis how long a commit has been waiting for an acknowledgement
@@ -75,9 +91,6 @@ public final class StallResolver implements AutoCloseable {
             long deadline)
             throws MysqlException {
         if (local.isAdopted()) {
-            if (commitGuard != null) {
-                commitGuard.check(connection, server, status.semiSync(), waitingMillis, deadline);
-            }
             writeResolver.check(connection, server, applied, status, deadline);
             cloneResolver.check(connection, server, status, waitingMillis, deadline);
         }
