@@ -60,6 +60,10 @@ final class ScenarioAgent {
     private long probedAfterSequence;
     private boolean probed = true;
     private int process = 1;
+
+    /** The server's UUID once it has got a new one; empty before. */
+    private String newUuid = "";
+
     private boolean connected = true;
     private long lostMillis = -1;
     private boolean empty;
@@ -238,6 +242,7 @@ final class ScenarioAgent {
                 state = connected ? ServerState.RUNNING : ServerState.UNKNOWN;
             }
             case "max-loss" -> lostMillis = value.equals("unknown") ? -1 : line.millis(value, "a time");
+            case "uuid" -> newUuid = GtidShorthand.serverUuid(value.charAt(0));
             case "unconfirmed" -> unconfirmedStart = line.yesOrNo(value, setting);
             case "prior" -> prior = new PriorPosition(value, prior.slack(), prior.rolledBack());
             case "slack" ->
@@ -478,7 +483,7 @@ final class ScenarioAgent {
                                 state,
                                 detail,
                                 connected ? "process-" + process + "-of-" + name : "",
-                                serverId(member()),
+                                newUuid.isEmpty() ? serverId(member()) : newUuid,
                                 version,
                                 writable,
                                 kind.electsPrimary()

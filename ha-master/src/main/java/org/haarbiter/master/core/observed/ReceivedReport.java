@@ -301,11 +301,13 @@ public record ReceivedReport(
                 || report.serverId().isEmpty()) {
             return null;
         }
-        // A restore from a backup changes the server's UUID, but not the server ID by which it skips transactions.
+        // A truncation, a rebuild or a restore changes the server's UUID, but not the server ID by which it skips
+        // transactions.
         Member logged = group.members().get(report.member());
-        List<String> identities = logged == null || logged.serverId().isEmpty()
+        List<String> identities = logged == null
                 ? List.of(report.serverId())
-                : List.of(report.serverId(), logged.serverId());
+                : Stream.concat(Stream.of(report.serverId()), logged.serverIds().stream())
+                        .toList();
         Position own = group.parsedMinPosition().guaranteedPart(identities, kind.parse(""));
         return received.covers(own) ? null : own;
     }

@@ -1,5 +1,7 @@
 package org.haarbiter.master.core.state;
 
+import java.util.List;
+import java.util.stream.Stream;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MemberReport;
 import org.jspecify.annotations.Nullable;
@@ -11,6 +13,7 @@ import org.jspecify.annotations.Nullable;
  * @param site the member's site
  * @param address the address at which clients and replicas reach the member; only an operator changes it
  * @param serverId the server's persistent identity
+ * @param formerServerIds the identities with which it was logged before. A MySQL server gets a new one in each truncation and rebuild
  * @param electable whether the settings allow an automatic promotion
  * @param status the member's relation to the current primary
  * @param donor the member from which this one is rebuilt, until it replicates again; null if no rebuild is pending
@@ -21,10 +24,18 @@ public record Member(
         String site,
         HostPort address,
         String serverId,
+        List<String> formerServerIds,
         boolean electable,
         MembershipStatus status,
         @Nullable String donor,
         @Nullable AutoRebuild autoRebuild) {
+
+    /** An agent must not be able to grow the replicated state without limit. */
+    private static final int MAX_FORMER_IDS = 16;
+
+    public Member {
+        formerServerIds = List.copyOf(formerServerIds);
+    }
 
     /** Creates a member without an automatic rebuild. */
     public Member(
@@ -35,7 +46,7 @@ public record Member(
             boolean electable,
             MembershipStatus status,
             @Nullable String donor) {
-        this(name, site, address, serverId, electable, status, donor, null);
+        this(name, site, address, serverId, List.of(), electable, status, donor, null);
     }
 
     /** The member as its agent reports it. */
@@ -44,12 +55,28 @@ public record Member(
                 report.member(), report.site(), report.address(), report.serverId(), report.electable(), status, null);
     }
 
+    /** The current and the former identities that are known. */
+    public List<String> serverIds() {
+        return Stream.concat(formerServerIds.stream(), Stream.of(serverId))
+                .filter(id -> !id.isEmpty())
+                .toList();
+    }
+
+    /** This member with the identities of its earlier record. */
+    Member withIdentitiesOf(Member earlier) {
+        List<String> former =
+                earlier.serverIds().stream().filter(id -> !id.equals(serverId)).toList();
+        List<String> newest = former.subList(Math.max(0, former.size() - MAX_FORMER_IDS), former.size());
+        return new Member(name, site, address, serverId, newest, electable, status, donor, autoRebuild);
+    }
+
     Member withStatus(MembershipStatus newStatus) {
         return new Member(
                 name,
                 site,
                 address,
                 serverId,
+                formerServerIds,
                 electable,
                 newStatus,
                 newStatus == MembershipStatus.OUT_OF_SYNC ? donor : null,
@@ -58,7 +85,7 @@ public record Member(
 
     /** This member at another address. */
     public Member withAddress(HostPort newAddress) {
-        return new Member(name, site, newAddress, serverId, electable, status, donor, autoRebuild);
+        return new Member(name, site, newAddress, serverId, formerServerIds, electable, status, donor, autoRebuild);
     }
 
     /** True if an automatic rebuild of this member may be transferring data. */
@@ -72,6 +99,7 @@ public record Member(
                 site,
                 address,
                 serverId,
+                formerServerIds,
                 electable,
                 status,
                 rebuild.stage() == AutoRebuild.Stage.ENDED ? null : rebuild.donor(),
@@ -80,6 +108,6 @@ public record Member(
 
     /** This member with a rebuild that has no limits. It replaces an automatic one. */
     Member withDonor(String newDonor) {
-        return new Member(name, site, address, serverId, electable, status, newDonor);
+        return new Member(name, site, address, serverId, formerServerIds, electable, status, newDonor, null);
     }
 }

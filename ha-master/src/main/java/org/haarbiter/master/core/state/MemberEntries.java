@@ -293,7 +293,10 @@ public final class MemberEntries {
                 return null;
             }
             boolean known = current.members().containsKey(member.name());
-            Group next = current.withMember(member.withStatus(MembershipStatus.IN_SYNC))
+            Member joined = known && current.protocol().gtidBased()
+                    ? member.withIdentitiesOf(current.member(member.name()))
+                    : member;
+            Group next = current.withMember(joined.withStatus(MembershipStatus.IN_SYNC))
                     .withWriterHistory(current.history().writerHistory().withJoined(member.name()));
             String message = member.name()
                     + (known ? " has rejoined as a replica" : " is a new replica")
