@@ -31,6 +31,7 @@ import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ResourceUsage;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.position.Position;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.testkit.DatabaseServer;
 import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.ReplicatedGroup;
@@ -801,7 +802,8 @@ abstract class EngineContract<S extends DatabaseServer> {
         startDivergedGroup();
         EngineNode<S> oldPrimary = nodes.get(0);
         EngineNode<S> primary = nodes.get(1);
-        String serverId = oldPrimary.probe().serverId();
+        advanceSequence(oldPrimary.server);
+        Observation before = oldPrimary.probe();
         List<Long> totals = new CopyOnWriteArrayList<>();
         List<Observation> observations = new CopyOnWriteArrayList<>();
         try (ConcurrentWriters<S> writers =
@@ -830,7 +832,9 @@ abstract class EngineContract<S extends DatabaseServer> {
         Observation rebuilt = oldPrimary.awaitState(ServerState.RUNNING);
         assertThat(rebuilt.hasValidData()).isTrue();
         assertThat(rebuilt.problems()).isEmpty();
-        assertThat(rebuilt.serverId()).isEqualTo(serverId);
+        assertThat(rebuilt.serverId().equals(before.serverId()))
+                .as("the server keeps its identity")
+                .isEqualTo(oldPrimary.engine.capabilities().protocol() != ReplicationProtocol.MYSQL);
         assertThat(rebuilt.source()).isNull();
         assertThatThrownBy(() -> oldPrimary.write(3)).isInstanceOf(ClientException.class);
         assertThat(position(oldPrimary, primary.probe().received()).covers(position(oldPrimary, rebuilt.received())))
@@ -860,9 +864,20 @@ abstract class EngineContract<S extends DatabaseServer> {
         oldPrimary.engine.finishPromotion(EngineNode.TIMEOUT);
         primary.engine.follow(new FollowRequest(oldPrimary.server.address(), true), EngineNode.TIMEOUT);
         awaitReplicating(primary, oldPrimary);
+        Position promoted = position(oldPrimary, oldPrimary.probe().received());
         oldPrimary.write(1_000_000);
         awaitRow(primary, 1_000_000);
+        if (oldPrimary.engine.capabilities().protocol().gtidBased()) {
+            Position issued =
+                    position(oldPrimary, oldPrimary.probe().received()).minus(promoted);
+            assertThat(position(oldPrimary, before.received()).covers(issued))
+                    .as("%s was issued before the rebuild, at %s", issued, before.received())
+                    .isFalse();
+        }
     }
+
+    /** If all servers share one sequence of transaction numbers, puts this server far ahead of the others. */
+    void advanceSequence(S server) throws Exception {}
 
     /** Fences the server as an agent with a valid lease does, so a server that is merely slow is not killed. */
     static void fence(EngineNode<?> node) {

@@ -9,6 +9,7 @@ import org.haarbiter.agent.engine.ProgressListener;
 import org.haarbiter.agent.engine.RebuildOptions;
 import org.haarbiter.agent.engine.ServerCommands;
 import org.haarbiter.agent.engine.disk.RebuildMarker;
+import org.haarbiter.agent.engine.disk.ServerUuidFile;
 import org.haarbiter.agent.engine.mysql.checks.SemiSyncPlugins;
 import org.haarbiter.agent.engine.mysql.client.LocalServer;
 import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
@@ -56,6 +57,7 @@ public final class MysqlClone {
     private static final int NO_SUPERVISOR = 3707;
     private static final String BANDWIDTH = "clone_max_network_bandwidth";
 
+    private static final String IDENTITY_SQL = "SELECT @@server_uuid, @@global.gtid_executed";
     private static final String PREPARED_XA_SQL = "XA RECOVER CONVERT XID";
     private static final String STATUS_SQL =
             "SELECT BEGIN_TIME, STATE, ERROR_NO, ERROR_MESSAGE, GTID_EXECUTED, UNIX_TIMESTAMP(END_TIME) < UNIX_TIMESTAMP() -"
@@ -141,12 +143,9 @@ public final class MysqlClone {
     }
 
     public void run() throws EngineException {
-        String uuid;
+        String oldUuid = "";
         int oldPid = -1;
         try (MysqlConnection session = connect()) {
-            uuid = session.run("SELECT @@server_uuid", statementDeadline())
-                    .get(0)
-                    .text(0, 0);
             Status lastClone = readStatus(session);
             RebuildMarker.Content marker = rebuilds.marker().content();
             previouslyStarted = marker != null;
@@ -156,12 +155,15 @@ public final class MysqlClone {
                     || lastClone.restarted()) {
                 oldPid = local.pidOf(session, statementDeadline());
                 prepare(session);
-                gtidsBeforeClone = session.run("SELECT @@global.gtid_executed", statementDeadline())
-                        .get(0)
-                        .text(0, 0);
+                QueryResult identity =
+                        session.run(IDENTITY_SQL, statementDeadline()).get(0);
+                oldUuid = identity.text(0, 0);
+                gtidsBeforeClone = identity.text(0, 1);
                 limitBandwidth(session);
                 try {
                     options.requireMayErase(operation);
+                    // A clone keeps this file, and restarts the server without the agent.
+                    ServerUuidFile.delete(settings.dataDirectory());
                     writeMarker(lastClone.beginTime());
                     runClone(session);
                 } catch (EngineException | MysqlException e) {
@@ -177,7 +179,7 @@ public final class MysqlClone {
         } catch (IOException e) {
             throw new EngineException(operation + ": " + e.getMessage(), e);
         }
-        finish(uuid, oldPid);
+        finish(oldUuid, oldPid);
     }
 
     /** Runs the non-destructive steps. */
@@ -402,7 +404,7 @@ public final class MysqlClone {
     }
 
     /** Waits for the server to restart, and leaves it fenced and without a source. */
-    private void finish(String uuid, int oldPid) throws EngineException {
+    private void finish(String oldUuid, int oldPid) throws EngineException {
         progress.onProgress("RESTART", 0, -1);
         try (MysqlConnection session = awaitRestart(oldPid)) {
             Status status = readStatus(session);
@@ -419,11 +421,12 @@ public final class MysqlClone {
             }
             eraseDoublewriteFiles(session);
             replication.resetAllChannels(session, statementDeadline());
-            QueryResult identity = session.run("SELECT @@server_uuid, @@global.gtid_executed", statementDeadline())
-                    .get(0);
-            if (!identity.text(0, 0).equals(uuid)) {
+            QueryResult identity =
+                    session.run(IDENTITY_SQL, statementDeadline()).get(0);
+            if (identity.text(0, 0).equals(oldUuid)) {
                 throw new EngineException(
-                        operation + ": server_uuid has changed to " + identity.text(0, 0) + " (must be " + uuid + ")");
+                        operation + ": server_uuid is still " + oldUuid
+                                + ", so the server would reuse GTIDs: stop it, delete auto.cnf, start it, and request another rebuild");
             }
             MysqlGtidSet executed = MysqlGtidSet.parse(identity.text(0, 1));
             if (!executed.covers(MysqlGtidSet.parse(status.gtids()))) {
