@@ -135,7 +135,7 @@ public final class RebuildMarker {
             case TRUNCATION_UNVERIFIED ->
                 Problem.warning(
                         ProblemCode.TRUNCATION_UNVERIFIED,
-                        "The truncation of the server's binary log cannot be verified, because the server was started with"
+                        "The truncation of the server's binary log cannot be verified, because the server was started twice or with"
                                 + " innodb_force_recovery, InnoDB reported corruption, or the agent's record is damaged (recorded in "
                                 + file + ").",
                         "Replace its data with hactl rebuild.");

@@ -59,6 +59,8 @@ class CrashRejoinIT {
             assertThat(decode(committed.savedTail()))
                     .as("the log was truncated")
                     .contains("@1=-2");
+
+            assertThat(scenario.crash(Variant.FORCED_START).outcome()).isEqualTo(Outcome.REBUILT);
         }
     }
 

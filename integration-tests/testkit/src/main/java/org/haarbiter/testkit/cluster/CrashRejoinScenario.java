@@ -22,6 +22,7 @@ import java.util.stream.Stream;
 import org.haarbiter.common.api.EventView;
 import org.haarbiter.common.api.GroupView;
 import org.haarbiter.common.api.MemberView;
+import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.MysqlServer;
@@ -52,8 +53,14 @@ public final class CrashRejoinScenario implements AutoCloseable {
         STARTED_WITHOUT_HOOK,
         /** Semi-sync is disabled before the crash, so that the waiting transactions are committed. */
         COMMITTED_TAIL,
+        /** As {@link #COMMITTED_TAIL}, and the agent misses a start with {@code innodb_force_recovery} after the truncation. */
+        FORCED_START,
         /** The load includes statements that crash recovery cannot undo. */
-        IRREVERSIBLE
+        IRREVERSIBLE;
+
+        private boolean commitsTail() {
+            return this == COMMITTED_TAIL || this == FORCED_START;
+        }
     }
 
     /** How the member rejoined. */
@@ -115,6 +122,7 @@ public final class CrashRejoinScenario implements AutoCloseable {
         Polling.await("the agent has armed the start hook", TIMEOUT)
                 .until(() -> Files.exists(primary.dataDir().resolve(".ha-arbiter-primary")));
 
+        String oldUuid = primary.queryAsRoot("SELECT @@server_uuid");
         Set<Long> acknowledged = crashUnderLoad(primary, variant);
         if (variant == Variant.REBOOT || variant == Variant.STARTED_WITHOUT_HOOK) {
             cluster.api().await(TestCluster.GROUP, "has failed over", TIMEOUT, group -> isReplaced(group, primary));
@@ -130,6 +138,15 @@ public final class CrashRejoinScenario implements AutoCloseable {
                                 && isReplaced(group, primary)
                                 && (isReplica(member(group, primary))
                                         || ArbiterApi.needsRebuild(member(group, primary))));
+        if (variant == Variant.FORCED_START) {
+            cluster.api()
+                    .await(
+                            TestCluster.GROUP,
+                            "reports the unverified truncation",
+                            TIMEOUT,
+                            group -> member(group, primary).problems().stream()
+                                    .anyMatch(problem -> problem.code() == ProblemCode.TRUNCATION_UNVERIFIED));
+        }
         if (!isReplica(member(returned, primary))) {
             note += rebuildReason(primary);
             cluster.recover(TIMEOUT);
@@ -137,7 +154,7 @@ public final class CrashRejoinScenario implements AutoCloseable {
         long millis = (System.nanoTime() - start) / 1_000_000;
 
         // Without semi-sync, the old primary has acknowledged writes that no replica has.
-        compareMembers(variant == Variant.COMMITTED_TAIL ? Set.of() : acknowledged);
+        compareMembers(variant.commitsTail() ? Set.of() : acknowledged);
         List<EventView> events = cluster.api().events().stream()
                 .filter(event -> event.index() > lastEvent)
                 .toList();
@@ -148,6 +165,10 @@ public final class CrashRejoinScenario implements AutoCloseable {
         Outcome outcome = events.stream().anyMatch(event -> event.kind().equals("rebuild-started"))
                 ? Outcome.REBUILT
                 : joined.contains("binary log was truncated") ? Outcome.TRUNCATED : Outcome.UNCHANGED;
+        if (outcome != Outcome.UNCHANGED
+                && primary.queryAsRoot("SELECT @@server_uuid").equals(oldUuid)) {
+            throw new IllegalStateException(primary.name() + " has kept its UUID, and would reuse the discarded GTIDs");
+        }
         String saved = savedTails(primary).stream()
                 .filter(file -> !savedBefore.contains(file))
                 .map(Path::toString)
@@ -177,7 +198,7 @@ public final class CrashRejoinScenario implements AutoCloseable {
             if (variant == Variant.REBOOT) {
                 agent.kill9();
                 agent.awaitExit(TIMEOUT);
-            } else if (variant == Variant.COMMITTED_TAIL) {
+            } else if (variant.commitsTail()) {
                 agent.freeze();
             }
             if (variant != Variant.PLAIN_KILL) {
@@ -190,7 +211,7 @@ public final class CrashRejoinScenario implements AutoCloseable {
                                     .contains("0"));
                 }
             }
-            if (variant == Variant.COMMITTED_TAIL) {
+            if (variant.commitsTail()) {
                 admin.execute("SET GLOBAL rpl_semi_sync_source_enabled=0");
                 workload.stop();
                 // The second commit flushes the redo log record of the first.
@@ -199,7 +220,7 @@ public final class CrashRejoinScenario implements AutoCloseable {
             }
             Set<Long> acknowledged = workload.crash();
             primary.awaitExit(TIMEOUT);
-            if (variant == Variant.COMMITTED_TAIL) {
+            if (variant.commitsTail()) {
                 agent.thaw();
             }
             return acknowledged;
@@ -223,8 +244,25 @@ public final class CrashRejoinScenario implements AutoCloseable {
             killDuringStart(server);
             StartHook.run(server);
         }
+        if (variant == Variant.FORCED_START) {
+            agent.kill9();
+            agent.awaitExit(TIMEOUT);
+            startWithForcedRecovery(server);
+        }
         server.restart();
+        if (variant == Variant.FORCED_START) {
+            agent.start();
+        }
         return note;
+    }
+
+    private static void startWithForcedRecovery(SqlServer server) throws IOException {
+        Path file = server.dataDir().resolveSibling("server.cnf");
+        String settings = Files.readString(file);
+        Files.writeString(file, settings + "[mysqld]\ninnodb_force_recovery=1\n");
+        server.restart();
+        server.awaitReady(TIMEOUT);
+        Files.writeString(file, settings);
     }
 
     /** The steps of a truncation are less than a millisecond apart, so the killing thread must preempt the agent. That needs root. */

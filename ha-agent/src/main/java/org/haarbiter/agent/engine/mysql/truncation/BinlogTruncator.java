@@ -16,6 +16,7 @@ import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.LogTruncator;
 import org.haarbiter.agent.engine.disk.DurableFiles;
 import org.haarbiter.agent.engine.disk.RebuildMarker;
+import org.haarbiter.agent.engine.disk.ServerUuidFile;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.truncation.TruncationMarker.State;
@@ -33,6 +34,10 @@ import org.slf4j.LoggerFactory;
  * {@code gtid_executed} at startup. That does not hold for a commit by crash recovery, so a log is only truncated before the first start
  * since the crash. A hard link to InnoDB's temporary tablespace proves that, because each start replaces that file before recovery.
  * The link is also the signal for the start hook in {@code scripts/ha-agent}, which renames it and waits until it is deleted.
+ *
+ * <p>A start with {@code innodb_force_recovery} can lose the stored GTIDs, and a later process cannot tell how an earlier one was started.
+ * So only the process that has recovered the truncated log can verify it. An earlier start has either ended before that recovery, or has
+ * marked the log as closed. The running process has then recovered no log, or a later one.
  */
 public final class BinlogTruncator implements LogTruncator {
     private static final Logger LOG = LoggerFactory.getLogger(BinlogTruncator.class);
@@ -44,8 +49,11 @@ public final class BinlogTruncator implements LogTruncator {
     /**
      * The error codes mean that a page is newer than the end of the redo log. MySQL then starts, but its data may be corrupt. The table
      * includes the messages of earlier starts, so the statement ends with the time of the truncation, in seconds since 1970.
+     * The last column is 1 if the running process has recovered a binary log: MY-010229 then follows the last start, MY-010116.
      */
-    private static final String VERIFY_SQL = "SELECT @@global.gtid_executed, @@global.innodb_force_recovery, COUNT(*)"
+    private static final String VERIFY_SQL = "SELECT @@global.gtid_executed, @@global.innodb_force_recovery, COUNT(*),"
+            + " (SELECT MAX(IF(ERROR_CODE='MY-010229', LOGGED, NULL)) > MAX(IF(ERROR_CODE='MY-010116', LOGGED, NULL))"
+            + " FROM performance_schema.error_log)"
             + " FROM performance_schema.error_log WHERE ERROR_CODE IN ('MY-012562', 'MY-011971') AND UNIX_TIMESTAMP(LOGGED) >= ";
 
     private final Path dataDirectory;
@@ -182,12 +190,13 @@ public final class BinlogTruncator implements LogTruncator {
                     log, StandardOpenOption.READ, StandardOpenOption.WRITE, LinkOption.NOFOLLOW_LINKS)) {
                 DurableFiles.requireServerFile(log, dataDirectory);
                 Path saved = save(channel, tail);
-                store(new TruncationMarker(State.UNVERIFIED, tail.gtids(), saved.toString()));
+                store(new TruncationMarker(State.UNVERIFIED, tail.gtids(), saved.toString(), log.toString()));
                 try (FileChannel lock = lockData(primary)) {
                     if (lock == null) {
                         return false;
                     }
                     requireFirstStart(primary);
+                    ServerUuidFile.delete(dataDirectory);
                     channel.truncate(tail.offset());
                     channel.force(true);
                 }
@@ -252,7 +261,7 @@ public final class BinlogTruncator implements LogTruncator {
         Path directory = Files.createDirectories(
                 stateDirectory.resolve("errant-transactions"),
                 PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
-        // The server reuses the GTIDs of rolled back transactions, so they are not a unique name.
+        // A server that was restored from a snapshot reuses GTIDs, so they are not a unique name.
         String identity = tail.gtids() + " " + tail.offset() + " " + Files.readString(primaryFile);
         Path file = directory.resolve(
                 "truncated-" + UUID.nameUUIDFromBytes(identity.getBytes(StandardCharsets.UTF_8)) + ".binlog");
@@ -309,7 +318,11 @@ public final class BinlogTruncator implements LogTruncator {
             QueryResult row = server.query(VERIFY_SQL + markerFile.toFile().lastModified() / 1_000);
             if (current.state() == State.UNREADABLE
                     || !row.text(0, 1).equals("0")
-                    || !row.text(0, 2).equals("0")) {
+                    || !row.text(0, 2).equals("0")
+                    || !row.text(0, 3).equals("1")
+                    || !current.hasOneLaterLog()
+                    // A start without the hook may have read the old UUID before it waited for InnoDB's lock.
+                    || !ServerUuidFile.exists(dataDirectory)) {
                 if (rebuildMarker.content() == null) {
                     rebuildMarker.writeUnverifiedTruncation();
                 }

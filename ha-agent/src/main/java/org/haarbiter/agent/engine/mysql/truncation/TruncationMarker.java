@@ -5,6 +5,7 @@ import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Locale;
 import org.haarbiter.agent.engine.disk.DurableFiles;
 import org.haarbiter.common.model.position.MysqlGtidSet;
 import org.slf4j.LoggerFactory;
@@ -14,8 +15,9 @@ import org.slf4j.LoggerFactory;
  *
  * @param gtids the removed transactions
  * @param savedFile where they are saved
+ * @param log the truncated binary log
  */
-record TruncationMarker(State state, MysqlGtidSet gtids, String savedFile) {
+record TruncationMarker(State state, MysqlGtidSet gtids, String savedFile, String log) {
     static final TruncationMarker NONE = of(State.NONE);
 
     enum State {
@@ -33,13 +35,17 @@ record TruncationMarker(State state, MysqlGtidSet gtids, String savedFile) {
     }
 
     private static TruncationMarker of(State state) {
-        return new TruncationMarker(state, MysqlGtidSet.parse(""), "");
+        return new TruncationMarker(state, MysqlGtidSet.parse(""), "", "");
     }
 
     static TruncationMarker read(Path file) {
         try {
             List<String> lines = Files.readAllLines(file);
-            return new TruncationMarker(State.valueOf(lines.get(0)), MysqlGtidSet.parse(lines.get(1)), lines.get(2));
+            if (!lines.get(3).matches(".+\\.\\d{1,18}") && lines.get(0).equals(State.UNVERIFIED.name())) {
+                throw new IOException("it names no binary log");
+            }
+            return new TruncationMarker(
+                    State.valueOf(lines.get(0)), MysqlGtidSet.parse(lines.get(1)), lines.get(2), lines.get(3));
         } catch (NoSuchFileException e) {
             return NONE;
         } catch (IOException | IllegalArgumentException | IndexOutOfBoundsException e) {
@@ -49,11 +55,22 @@ record TruncationMarker(State state, MysqlGtidSet gtids, String savedFile) {
     }
 
     void write(Path file) throws IOException {
-        DurableFiles.replace(file, state + "\n" + gtids + "\n" + savedFile + "\n");
+        DurableFiles.replace(file, state + "\n" + gtids + "\n" + savedFile + "\n" + log + "\n");
     }
 
     TruncationMarker with(State newState) {
-        return new TruncationMarker(newState, gtids, savedFile);
+        return new TruncationMarker(newState, gtids, savedFile, log);
+    }
+
+    /** True if the server has begun exactly one log since the truncated one. It purges the oldest logs first. */
+    boolean hasOneLaterLog() {
+        return Files.exists(laterLog(1)) && Files.notExists(laterLog(2));
+    }
+
+    private Path laterLog(int distance) {
+        int start = log.lastIndexOf('.') + 1;
+        return Path.of(log.substring(0, start)
+                + String.format(Locale.ROOT, "%06d", Long.parseLong(log.substring(start)) + distance));
     }
 
     boolean needsVerification() {

@@ -1,6 +1,7 @@
 package org.haarbiter.agent.engine.mysql.truncation;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.haarbiter.agent.engine.mysql.truncation.BinlogTailTest.SERVER;
 import static org.haarbiter.agent.engine.mysql.truncation.BinlogTailTest.logUpTo;
@@ -34,10 +35,15 @@ class BinlogTruncatorTest {
 
     private List<String> response = List.of("./binlog.index", "", "ibdata1:12M", "ibtmp1:12M", "InnoDB", "binlog");
 
+    private boolean generatesUuid = true;
+
     private BinlogTruncator agent() {
         return new BinlogTruncator(data, state, new RebuildMarker(state), sql -> {
             if (response.isEmpty()) {
                 throw MysqlException.timeout();
+            }
+            if (generatesUuid && Files.notExists(data.resolve("auto.cnf"))) {
+                assertThatCode(() -> Files.createFile(data.resolve("auto.cnf"))).doesNotThrowAnyException();
             }
             QueryResult result = new QueryResult();
             result.addRow(new ArrayList<>(response));
@@ -53,8 +59,11 @@ class BinlogTruncatorTest {
     void crash() throws IOException, EngineException {
         Files.createFile(data.resolve("ibdata1"));
         Files.createFile(data.resolve("ibtmp1"));
+        Files.createFile(data.resolve("auto.cnf"));
         Files.writeString(data.resolve("binlog.index"), "./binlog.000001\n./binlog.000002\n");
         Files.write(log(), logUpTo(4));
+        // The log that the next start begins. The truncation reads only the index.
+        Files.createFile(data.resolve("binlog.000003"));
         agent().arm(new EpochStamp(7, 3, 1, 1, "db1"));
         Files.move(data.resolve(".ha-arbiter-primary"), data.resolve(".ha-arbiter-starting"));
     }
@@ -66,6 +75,7 @@ class BinlogTruncatorTest {
         assertThat(agent().truncate(PRIMARY)).isTrue();
 
         assertThat(log()).hasBinaryContent(logUpTo(2));
+        assertThat(data.resolve("auto.cnf")).doesNotExist();
         String summary = agent().summary();
         assertThat(summary).contains("truncated: 2 transactions", SERVER + ":3-4");
         assertThat(Files.readAllBytes(Path.of(summary.substring(summary.indexOf("saved in ") + 9))))
@@ -77,6 +87,20 @@ class BinlogTruncatorTest {
         Files.createFile(state.resolve("errant-transactions"));
         assertThatThrownBy(() -> agent().truncate(PRIMARY)).isInstanceOf(EngineException.class);
         assertThat(log()).hasBinaryContent(logUpTo(4));
+    }
+
+    @Test
+    void keepsLogIfServerWouldKeepItsUuid() throws IOException {
+        Files.delete(data.resolve("auto.cnf"));
+        Files.createDirectories(data.resolve("auto.cnf/undeletable"));
+        assertThatThrownBy(() -> agent().truncate(PRIMARY)).hasMessageContaining("would reuse GTIDs");
+        assertThat(log()).hasBinaryContent(logUpTo(4));
+    }
+
+    @Test
+    void keepsUuidIfNothingIsRemoved() throws EngineException {
+        assertThat(agent().truncate(SERVER + ":1-4")).isTrue();
+        assertThat(data.resolve("auto.cnf")).exists();
     }
 
     /** That start's recovery may have committed the tail, without recording its GTIDs in InnoDB. */
@@ -102,7 +126,7 @@ class BinlogTruncatorTest {
         agent().disarm(true);
         assertThatThrownBy(() -> agent().verify()).hasMessageContaining("verifying the truncation");
 
-        response = List.of(PRIMARY, "0", "0");
+        response = List.of(PRIMARY, "0", "0", "1");
         agent().verify();
         agent().disarm(true);
         assertThat(agent().summary()).isEmpty();
@@ -111,21 +135,46 @@ class BinlogTruncatorTest {
     @Test
     void forcedRecoveryRequiresRebuild() throws EngineException {
         agent().truncate(PRIMARY);
-        response = List.of(PRIMARY, "3", "0");
+        response = List.of(PRIMARY, "3", "0", "1");
+        assertRequiresRebuild();
+    }
+
+    /** The earlier start may have been a forced one. */
+    @Test
+    void secondStartRequiresRebuild() throws IOException, EngineException {
+        agent().truncate(PRIMARY);
+        Files.createFile(data.resolve("binlog.000004"));
+        response = List.of(PRIMARY, "0", "0", "1");
+        assertRequiresRebuild();
+    }
+
+    /** An earlier start has recovered the log, and ended before it began the next one. */
+    @Test
+    void startWithoutLogRecoveryRequiresRebuild() throws EngineException {
+        agent().truncate(PRIMARY);
+        response = List.of(PRIMARY, "0", "0", "0");
+        assertRequiresRebuild();
+    }
+
+    @Test
+    void serverWithOldUuidRequiresRebuild() throws EngineException {
+        agent().truncate(PRIMARY);
+        generatesUuid = false;
+        response = List.of(PRIMARY, "0", "0", "1");
         assertRequiresRebuild();
     }
 
     @Test
     void pageNewerThanRedoLogRequiresRebuild() throws EngineException {
         agent().truncate(PRIMARY);
-        response = List.of(PRIMARY, "0", "2");
+        response = List.of(PRIMARY, "0", "2", "1");
         assertRequiresRebuild();
     }
 
     @Test
     void damagedMarkerRequiresRebuild() throws IOException {
         Files.writeString(state.resolve("binlog-truncation"), "UNVER");
-        response = List.of(PRIMARY, "0", "0");
+        response = List.of(PRIMARY, "0", "0", "1");
         assertRequiresRebuild();
     }
 
@@ -168,7 +217,7 @@ class BinlogTruncatorTest {
     @Test
     void failedTruncationOutlastsReleaseUntilRebuildOrRejoin() throws EngineException {
         agent().truncate(PRIMARY);
-        response = List.of(SERVER + ":1-3", "0", "0");
+        response = List.of(SERVER + ":1-3", "0", "0", "1");
         agent().verify();
         agent().disarm(false);
         assertThat(agent().savedTransactions()).hasToString(SERVER + ":3-4");
@@ -182,7 +231,7 @@ class BinlogTruncatorTest {
     @Test
     void failedTruncationIsForgottenOnceInSync() throws EngineException {
         agent().truncate(PRIMARY);
-        response = List.of(SERVER + ":1-3", "0", "0");
+        response = List.of(SERVER + ":1-3", "0", "0", "1");
         agent().verify();
         agent().disarm(true);
         assertThat(agent().summary()).isEmpty();
