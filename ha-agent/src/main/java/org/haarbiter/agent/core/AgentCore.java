@@ -170,8 +170,8 @@ public final class AgentCore {
         if (observation.fullResponse()) {
             heartbeats.recordProbe(probes.fullResponseNanos());
         }
-        if (before != null) {
-            completeness.detectLoss(before, observation);
+        if (before != null && completeness.detectLoss(before, observation)) {
+            heartbeats.onDataLost();
         }
         lastObservation = observation;
         failedObservation = null;
@@ -182,7 +182,7 @@ public final class AgentCore {
                 observation, before != null && !before.instance().equals(observation.instance()), startNanos);
         if (FencingPolicy.acceptsCommands(observation)) {
             reconciler.onObservation(before, observation, goal, probes.respondedNanos(), effectiveNanos);
-            completeness.onObservation(before, observation, goal, heartbeats.isGoalForCurrentProcess());
+            completeness.onObservation(before, observation, goal, heartbeats.isGoalForCurrentData());
         }
     }
 

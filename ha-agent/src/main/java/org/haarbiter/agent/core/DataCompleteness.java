@@ -46,6 +46,12 @@ final class DataCompleteness {
      */
     private String missingPosition = "";
 
+    /** True if the server was not receiving when {@link #missingPosition} was read. */
+    private boolean missingIsFinal;
+
+    /** True if reaching {@link #missingPosition} proves that the server has everything again. Otherwise it needs a barrier. */
+    private boolean recoverable;
+
     /** True until the current process first responds. */
     private boolean awaitingFirstResponse = true;
 
@@ -100,23 +106,33 @@ final class DataCompleteness {
 
     /**
      * Detects lost data. An operator or a command may stop replication in a way that discards unapplied transactions.
+     *
+     * @return true if the server has just lost some
      */
-    void detectLoss(Observation before, Observation current) {
+    boolean detectLoss(Observation before, Observation current) {
         if (!capabilities.protocol().gtidBased()
                 || !before.instance().equals(current.instance())
                 || before.writable()
-                || current.writable()
-                || current.received().equals(before.received())) {
-            return;
+                || current.writable()) {
+            return false;
         }
-        if (!missingPosition.isEmpty() && covers(current.received(), missingPosition)) {
-            // The agent has recovered the transactions from the relay log.
+        // The server may have acknowledged more than the last probe saw. Its relay log would restore that too, but
+        // fetching up to that probe's position again does not.
+        recoverable &= missingIsFinal || !current.receiving();
+        if (current.received().equals(before.received())) {
+            return false;
+        }
+        boolean lost = !covers(current.received(), before.received());
+        if (!missingPosition.isEmpty() && recoverable && covers(current.received(), missingPosition)) {
             complete = true;
             missingPosition = "";
-        } else if (complete && !covers(current.received(), before.received())) {
+        } else if (complete && lost) {
             complete = false;
             missingPosition = before.received();
+            missingIsFinal = !before.receiving();
+            recoverable = missingIsFinal || !current.receiving();
         }
+        return lost;
     }
 
     /** Records that the server process has changed. */
@@ -152,7 +168,7 @@ final class DataCompleteness {
     /**
      * Processes a probe of a responsive server.
      *
-     * @param goalIsCurrent false if the goal was meant for an earlier server process, which may have acknowledged more after it
+     * @param goalIsCurrent false if the goal predates a restart or a loss, before which the server may have acknowledged more
      */
     void onObservation(@Nullable Observation before, Observation current, @Nullable Goal goal, boolean goalIsCurrent) {
         if (awaitingFirstResponse && current.fullResponse()) {

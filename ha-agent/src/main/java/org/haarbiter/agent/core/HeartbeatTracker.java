@@ -28,6 +28,9 @@ final class HeartbeatTracker {
      */
     private long processSequence;
 
+    /** The first heartbeat after the running server last lost transactions. */
+    private long lossSequence;
+
     private final long leaseNanos;
 
     /** When the latest response was accepted. */
@@ -144,6 +147,16 @@ final class HeartbeatTracker {
      */
     boolean isGoalForCurrentProcess() {
         return respondedSequence >= processSequence;
+    }
+
+    /** Records that the running server has lost transactions. */
+    void onDataLost() {
+        lossSequence = sequence + 1;
+    }
+
+    /** True if the accepted goal responds to a heartbeat from after the server's last restart and its last loss. */
+    boolean isGoalForCurrentData() {
+        return isGoalForCurrentProcess() && respondedSequence >= lossSequence;
     }
 
     /** True if a leader has responded to this heartbeat or a later one. */

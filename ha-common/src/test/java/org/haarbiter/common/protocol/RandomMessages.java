@@ -96,7 +96,7 @@ public final class RandomMessages {
                 new AckStatus(random.nextInt(66) - 1, random.nextInt(65), count() - 1),
                 new MemberReport.DataStatus(
                         random.nextBoolean(),
-                        DataValidity.values()[random.nextInt(DataValidity.values().length)],
+                        pick(DataValidity.values()),
                         text(200),
                         random.nextBoolean(),
                         random.nextBoolean(),

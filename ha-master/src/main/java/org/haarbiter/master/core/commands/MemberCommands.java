@@ -71,11 +71,15 @@ final class MemberCommands {
                         + " is unhealthy: it may have acknowledged writes that no other replica has (hactl why "
                         + group.name() + ")");
             }
-            if (primary.report().syncReplicas() > otherReplicas) {
+            // A disconnected replica must not make up for this one's connection.
+            long receiving = snapshot.runningReplicas().stream()
+                    .filter(other -> other.report().receiving())
+                    .count();
+            if (primary.report().syncReplicas() > receiving) {
                 return CommandOutcome.rejected(name + " cannot be removed: "
                         + primary.report().syncReplicas() + " sync replica(s) are attached to " + group.primary()
-                        + ", and without " + name + " the group has " + otherReplicas
-                        + " replica(s) (stop the server of " + name + " first)");
+                        + ", but only " + receiving
+                        + " other replica(s) are known to receive from it (stop the server of " + name + " first)");
             }
             // The probe that notices a disconnect has read the position earlier.
             Position barrier =

@@ -144,7 +144,8 @@ public final class GoalPlanner {
         }
         if (group.protocol().electsPrimary()) {
             if (!group.protocol().usesLeases() || !lastReport.report().member().equals(group.primary())) {
-                return ShardGoalPlanner.goal(group, lastReport, reports, term, settings);
+                return withPositions(
+                        ShardGoalPlanner.goal(group, lastReport, reports, term, settings), group, lastReport, reports);
             }
             return group.phase().isSelectingCandidate()
                     ? fencedGoal(term, group, "it is being replaced")
@@ -219,15 +220,16 @@ public final class GoalPlanner {
             String served = catchUp != null && catchUp.donor().equals(member.name()) ? catchUp.position() : "";
             return new Goal(term, group.epoch(), new RoleGoal.Sealed(served), "a switch is in progress");
         }
-        return new Goal(
+        Goal goal = new Goal(
                 term,
                 group.epoch(),
-                replica(group, member, lastReport, primary, term),
+                replica(group, member, lastReport, primary),
                 "replica of " + source(group, member).name());
+        return withPositions(goal, group, lastReport, reports);
     }
 
     private static RoleGoal replica(
-            Group group, Member member, ReceivedReport lastReport, @Nullable ReceivedReport primary, long term) {
+            Group group, Member member, ReceivedReport lastReport, @Nullable ReceivedReport primary) {
         // Send acks as long as the log requires them.
         boolean sendsAcks = group.durability() == Durability.LOSSLESS
                 || group.requiredAcks() > 0
@@ -238,16 +240,23 @@ public final class GoalPlanner {
                         && primary != null
                 ? primary.report().received()
                 : "";
-        String primaryPosition = primary != null && primary.report().writableEpoch() == group.epoch()
-                ? knownPosition(group, primary)
-                : null;
         return new RoleGoal.Replica(
-                source(group, member).address(),
-                sendsAcks,
-                awaited,
-                primaryPosition,
-                primary == null || primaryPosition == null ? null : barrier(lastReport, primary, term),
-                primaryToProbe(group, primary));
+                source(group, member).address(), sendsAcks, awaited, null, null, primaryToProbe(group, primary));
+    }
+
+    /** Adds the writable primary's position and the member's barrier to the goal of a replica. */
+    private static Goal withPositions(
+            Goal goal, Group group, ReceivedReport member, Map<String, ReceivedReport> reports) {
+        ReceivedReport primary = reports.get(group.primary());
+        if (!(goal.target() instanceof RoleGoal.Replica replica)
+                || primary == null
+                || primary.report().writableEpoch() != group.epoch()) {
+            return goal;
+        }
+        String position = knownPosition(group, primary);
+        String barrier = position == null ? null : barrier(member, primary, goal.term());
+        return goal.withTarget(new RoleGoal.Replica(
+                replica.source(), replica.sendsAcks(), replica.position(), position, barrier, replica.peers()));
     }
 
     /**

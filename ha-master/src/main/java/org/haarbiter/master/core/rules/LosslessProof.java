@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  * <p><b>The invariant:</b> every acknowledged write is on W of the R in-sync replicas, or within the logged minimum position, where W is
  * the logged number of required acks. So among any R - W + 1 sealed replicas, the most advanced one has every acknowledged write if it has
  * the minimum position, and the old primary can no longer collect its acks. Every entry that changes R, W or the primary must keep it.
- * {@code integration-tests/models/lossless.m} checks that exhaustively.
+ * {@code integration-tests/models/lossless.m} is a model of that.
  */
 final class LosslessProof {
     private LosslessProof() {}

@@ -9,6 +9,7 @@ import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.Proof;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.TargetRole;
+import org.haarbiter.common.model.position.Position;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
@@ -90,11 +91,14 @@ public final class ShardRules {
         // In a switchover, Redis Cluster pauses the primary's clients until the candidate has all its writes.
         // Its own failover may have overtaken the request, though, if the primary was cut off from the other nodes.
         ReceivedReport oldPrimary = snapshot.runningReport(group.primary());
+        Position lastWritten = snapshot.positions().newest();
         boolean switchedOver = group.phase() instanceof Phase.Electing electing
                 && electing.role() == TargetRole.ELECT
                 && electing.candidate().equals(report.member())
                 && oldPrimary != null
                 && !snapshot.primaryRestarted()
+                && lastWritten != null
+                && elected.received().covers(lastWritten)
                 && (report.address().equals(oldPrimary.report().source())
                         || elected.received().covers(oldPrimary.received()));
         DataLoss loss = sameProcess || switchedOver ? DataLoss.NONE : DataLoss.UNKNOWN;
