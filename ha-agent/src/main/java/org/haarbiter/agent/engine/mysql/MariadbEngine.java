@@ -1,5 +1,7 @@
 package org.haarbiter.agent.engine.mysql;
 
+import static org.haarbiter.common.model.position.MariadbGtidSet.parse;
+
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
@@ -35,7 +37,6 @@ import org.haarbiter.agent.engine.mysql.replication.MariadbDelay;
 import org.haarbiter.agent.engine.mysql.replication.ProbeResult;
 import org.haarbiter.agent.engine.mysql.replication.ReplicaStatus;
 import org.haarbiter.agent.engine.mysql.workarounds.CancelledCommitTracker;
-import org.haarbiter.agent.engine.mysql.workarounds.GtidReuseGuard;
 import org.haarbiter.agent.engine.mysql.workarounds.LocalGtidSkipper;
 import org.haarbiter.agent.engine.mysql.workarounds.MariadbRelayLogRecovery;
 import org.haarbiter.agent.engine.mysql.workarounds.MariadbScheduler;
@@ -97,7 +98,6 @@ public final class MariadbEngine extends SqlEngine {
     private static final String CANCELLED_COMMITS = "Rpl_semi_sync_master_no_tx";
 
     private final CancelledCommitTracker cancelledCommits;
-    private final GtidReuseGuard reuseGuard;
 
     /** True if semi-sync was enabled, but not in effect, at the last query of the status. */
     private volatile boolean semiSyncSuspended;
@@ -130,7 +130,6 @@ public final class MariadbEngine extends SqlEngine {
     public MariadbEngine(MysqlSettings settings) {
         super(settings, SqlDialect.MARIADB, new MariadbChannels());
         this.cancelledCommits = new CancelledCommitTracker(settings.rebuild().stateDirectory());
-        this.reuseGuard = new GtidReuseGuard(settings.rebuild().stateDirectory());
         this.scheduler = new MariadbScheduler(runningEvents);
         TlsSettings tlsSettings = settings.rebuild().tls();
         this.tls = tlsSettings == null ? null : TlsContext.load(tlsSettings);
@@ -189,10 +188,6 @@ public final class MariadbEngine extends SqlEngine {
             }
         }
         purged = "";
-    }
-
-    private static MariadbGtidSet parse(String position) {
-        return GtidReuseGuard.parsePosition(position);
     }
 
     private static MariadbGtidSet union(Position a, Position b) {
@@ -326,11 +321,6 @@ public final class MariadbEngine extends SqlEngine {
             checks.runAdvisory(
                     "event scheduler",
                     (session, deadline, found) -> scheduler.reconcile(session, local.isAdopted(), deadline, found));
-        }
-        Observation last = local.monitor().last();
-        if (local.isAdopted() && last != null && last.writable()) {
-            // The primary of a newly adopted group has had no promotion.
-            reuseGuard.onWritable(last.instance());
         }
         ReplicaStatus status = observer.lastReplication();
         if (local.isAdopted()
@@ -634,16 +624,7 @@ public final class MariadbEngine extends SqlEngine {
                     deadline);
             awaitApplied(positions.get(1), request.targetPosition(), new ApplierStallDetector(), deadline);
         }
-        String instance = local.process().instance();
-        reuseGuard.onWritable(instance);
-        if (reuseGuard.mustSkip(instance)) {
-            String operation = "stopping replication";
-            if (isReceiving(status)) {
-                stopReceiver(operation, deadline);
-            }
-            commands.run(operation, "STOP SLAVE", deadline);
-            reuseGuard.skip(commands, instance, deadline);
-        } else if (isReceiving(status)) {
+        if (isReceiving(status)) {
             enableWritesThenStop(request, leaseValid, deadline);
             return;
         }
@@ -972,10 +953,6 @@ public final class MariadbEngine extends SqlEngine {
     @Override
     void replaceData(HostPort donor, RebuildOptions options, ProgressListener progress, long deadline)
             throws EngineException {
-        // A server that is down is only rebuilt after an earlier attempt, which has recorded its position.
-        if (local.isRunning()) {
-            reuseGuard.beforeRebuild(local);
-        }
         new MariadbBackupRestore(rebuilds, donor, options, tls, progress, deadline).run();
     }
 
@@ -1010,8 +987,7 @@ public final class MariadbEngine extends SqlEngine {
         boolean hasLocalWrites = !parse(positions.text(0, 0)).covers(parse(positions.text(0, 1)));
         evictor.runEvictingReaders(
                 operation,
-                (newChannel ? "" : "STOP SLAVE;") + GtidReuseGuard.repairSql(positions) + semiSyncSql
-                        + "CHANGE MASTER TO MASTER_HOST="
+                (newChannel ? "" : "STOP SLAVE;") + semiSyncSql + "CHANGE MASTER TO MASTER_HOST="
                         + SqlLiterals.quote(source.host())
                         + ", MASTER_PORT=" + source.port()
                         // The agents' connectivity checks have tested the login with this account.

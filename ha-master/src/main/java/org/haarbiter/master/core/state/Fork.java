@@ -7,8 +7,7 @@ import org.haarbiter.common.model.position.ReplicationProtocol;
 
 /**
  * Where the group's history continued without a MySQL or MariaDB member. The member may have later transactions of the old primary. That
- * server may forget them, and give their GTIDs to other transactions if it is promoted again. Its agent prevents that after a truncation or
- * a rebuild, but not after a restore from a snapshot.
+ * server forgets them in a restore, on MariaDB also in a crash or a rebuild, and reuses their GTIDs if it is promoted again.
  *
  * @param position what every primary since then has had when it was selected
  * @param writers the {@linkplain WriterHistory#writers servers} whose transactions the member may have beyond the position

@@ -802,7 +802,6 @@ abstract class EngineContract<S extends DatabaseServer> {
         startDivergedGroup();
         EngineNode<S> oldPrimary = nodes.get(0);
         EngineNode<S> primary = nodes.get(1);
-        advanceSequence(oldPrimary.server);
         Observation before = oldPrimary.probe();
         List<Long> totals = new CopyOnWriteArrayList<>();
         List<Observation> observations = new CopyOnWriteArrayList<>();
@@ -867,7 +866,7 @@ abstract class EngineContract<S extends DatabaseServer> {
         Position promoted = position(oldPrimary, oldPrimary.probe().received());
         oldPrimary.write(1_000_000);
         awaitRow(primary, 1_000_000);
-        if (oldPrimary.engine.capabilities().protocol().gtidBased()) {
+        if (oldPrimary.engine.capabilities().protocol() == ReplicationProtocol.MYSQL) {
             Position issued =
                     position(oldPrimary, oldPrimary.probe().received()).minus(promoted);
             assertThat(position(oldPrimary, before.received()).covers(issued))
@@ -875,9 +874,6 @@ abstract class EngineContract<S extends DatabaseServer> {
                     .isFalse();
         }
     }
-
-    /** If all servers share one sequence of transaction numbers, puts this server far ahead of the others. */
-    void advanceSequence(S server) throws Exception {}
 
     /** Fences the server as an agent with a valid lease does, so a server that is merely slow is not killed. */
     static void fence(EngineNode<?> node) {

@@ -18,9 +18,7 @@ import java.sql.SQLException;
 import java.sql.Statement;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.HashSet;
 import java.util.List;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -147,41 +145,6 @@ class MariadbEngineIT extends SqlContract {
         nodes.set(0, newNode(primary.server, TestAccount.AGENT.password()));
         assertThat(nodes.get(0).awaitState(ServerState.RUNNING).ackStatus().cancelledUpTo())
                 .isEqualTo(reported.applied());
-    }
-
-    /** The second crash discards the only transaction after the skipped numbers, so the server's position does not show them. */
-    @Test
-    void gtidsThatCrashRecoveryDiscardsAreNotReused() throws Exception {
-        EngineNode<SqlServer> primary = startPrimaryWithoutReplica();
-        Set<String> issued = new HashSet<>();
-        for (int epoch = 2; epoch <= 3; epoch++) {
-            EngineNode<SqlServer> crashing = primary;
-            CompletableFuture<Void> write =
-                    CompletableFuture.runAsync(() -> execute(crashing, "INSERT INTO app.writes VALUES (1)"));
-            awaitWaitingSession(primary);
-            assertThat(issued.add(query(primary, "SELECT @@gtid_binlog_pos")))
-                    .as("a GTID other than %s", issued)
-                    .isTrue();
-            primary.close();
-            primary.server.restart();
-            assertThat(write).failsWithin(EngineNode.TIMEOUT);
-
-            primary = newNode(primary.server, TestAccount.AGENT.password());
-            nodes.set(0, primary);
-            String recovered = primary.awaitState(ServerState.RUNNING).applied();
-            assertThat(rows(primary)).isEmpty();
-            primary.engine.promote(
-                    new PromoteRequest(epoch, recovered, epoch == 2 ? 1 : 0), () -> true, EngineNode.TIMEOUT);
-            assertThat(primary.probe().applied()).isEqualTo(recovered);
-            assertThat(query(primary, "SELECT @@gtid_slave_pos")).doesNotContain("-0-");
-        }
-        primary.write(2);
-        assertThat(query(primary, "SELECT @@gtid_binlog_pos")).isNotIn(issued);
-    }
-
-    @Override
-    void advanceSequence(SqlServer server) throws SQLException {
-        server.executeAsRoot("SET gtid_seq_no=500000", "INSERT INTO app.writes VALUES (108)");
     }
 
     @Test
