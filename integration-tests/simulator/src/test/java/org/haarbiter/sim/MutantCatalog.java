@@ -160,7 +160,7 @@ final class MutantCatalog {
                     LOST_WRITE,
                     master("rules/UnmanagedAcksRule"),
                     "return replicasCaughtUp(snapshot)",
-                    "return snapshot.isInState(ServerState.RUNNING, group.primary())"),
+                    "return snapshot.runningReport(group.primary()) != null"),
             mutant(
                     ExtraFaults.RESTORED_MEMBERS,
                     "a restarted primary is trusted without its replicas, though it was restored from a snapshot",

@@ -388,6 +388,8 @@ public final class AdoptionCheck {
         // A writable primary guarantees only the acks that it already requires; a fenced one starts with the policy's.
         int requiredAcks =
                 primary.writable() ? Math.min(primary.requiredAcks(), group.desiredAcks()) : group.initialAcks();
+        // The promotion does not wait for the applier, so no member would ever have what the operator has given up.
+        String minPosition = acceptDataLoss && !primary.writable() ? primary.applied() : primary.received();
         return new Fire(
                 new GroupAdopted(
                         snapshot.name(),
@@ -398,7 +400,7 @@ public final class AdoptionCheck {
                                 primary.member(),
                                 primary.instance(),
                                 requiredAcks,
-                                primary.received(),
+                                minPosition,
                                 Math.max(0, RedisClusterSnapshot.claimedEpoch(primaryReport))),
                         acceptDataLoss,
                         members,
