@@ -64,6 +64,8 @@ final class DataCompleteness {
     /** The position that the server must apply to count as caught up; empty while unknown. */
     private String catchUpTarget = "";
 
+    private long catchUpEpoch;
+
     /**
      * Creates the tracker of a new agent.
      *
@@ -131,6 +133,8 @@ final class DataCompleteness {
             missingPosition = before.received();
             missingIsFinal = !before.receiving();
             recoverable = missingIsFinal || !current.receiving();
+        } else if (lost) {
+            recoverable = false;
         }
         return lost;
     }
@@ -162,6 +166,7 @@ final class DataCompleteness {
 
     /** Records that replication is being started, which resets the relay logs. */
     void onFollow() {
+        recoverable &= missingIsFinal;
         lostAtEarlierRestart |= !complete && !capabilities.historySurvivesRestart();
     }
 
@@ -225,8 +230,10 @@ final class DataCompleteness {
         if (caughtUp || goal.role() != TargetRole.REPLICA || goal.primaryPosition() == null) {
             return;
         }
-        if (catchUpTarget.isEmpty()) {
+        // A later primary may never reach the position of an earlier one.
+        if (catchUpTarget.isEmpty() || catchUpEpoch != goal.epoch()) {
             catchUpTarget = goal.primaryPosition();
+            catchUpEpoch = goal.epoch();
         }
         caughtUp = covers(current.applied(), catchUpTarget);
     }

@@ -73,13 +73,15 @@ final class MemberCommands {
             }
             // A disconnected replica must not make up for this one's connection.
             long receiving = snapshot.runningReplicas().stream()
-                    .filter(other -> other.report().receiving())
+                    .filter(other -> other.report().receiving()
+                            && other.report().hasSource(group.primaryMember().address()))
                     .count();
             if (primary.report().syncReplicas() > receiving) {
                 return CommandOutcome.rejected(name + " cannot be removed: "
                         + primary.report().syncReplicas() + " sync replica(s) are attached to " + group.primary()
                         + ", but only " + receiving
-                        + " other replica(s) are known to receive from it (stop the server of " + name + " first)");
+                        + " other replica(s) are known to receive from it (stop the server of " + name
+                        + " first, and start the agents of the others)");
             }
             // The probe that notices a disconnect has read the position earlier.
             Position barrier =

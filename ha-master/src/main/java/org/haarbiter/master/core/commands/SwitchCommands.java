@@ -245,7 +245,9 @@ final class SwitchCommands {
         }
         // Adoption enables writes immediately, without waiting for the applier.
         Position unapplied = target.received().minus(target.applied());
-        if (!target.report().writable() && !unapplied.isEmpty() && !command.acceptDataLoss()) {
+        boolean alreadyPrimary = target.report().writable()
+                && (source == null || target.report().protocol().streamed());
+        if (!alreadyPrimary && !unapplied.isEmpty() && !command.acceptDataLoss()) {
             return CommandOutcome.rejected(command.member() + " has received but not applied " + unapplied.abbreviated()
                     + ": retry once it has caught up, or fix its applier (--accept-data-loss overrides)");
         }

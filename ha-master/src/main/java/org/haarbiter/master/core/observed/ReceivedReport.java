@@ -56,7 +56,7 @@ public record ReceivedReport(
      *     it is not
      * @param primaryUnreachableNanos when the current result of the probes of the primary's host was first reported
      * @param transferNanos when a rebuild was last reported as running, or as just ended; {@code firstSeenNanos} if never
-     * @param dataNanos when the current state, instance and completeness were first reported
+     * @param dataNanos when the current state, instance and completeness were first reported, or an incomplete member last lost more
      * @param termNanos when the current accepted term was first reported
      */
     public record Since(
@@ -156,6 +156,11 @@ public record ReceivedReport(
         boolean sameReceived = sameKind && previousReport.received().equals(report.received());
         boolean sameApplied = sameKind && previousReport.applied().equals(report.applied());
         Position received = sameReceived ? previous.received() : kind.parse(report.received());
+        // The position of a complete member is not compared, because that would cost time at every heartbeat.
+        boolean complete = report.data().historyComplete();
+        boolean sameData = sameState
+                && previousReport.data().historyComplete() == complete
+                && (complete || (sameKind && received.covers(previous.received())));
         return new ReceivedReport(
                 report,
                 received,
@@ -203,11 +208,7 @@ public record ReceivedReport(
                         previous.data().isTransferring() || data.isTransferring()
                                 ? arrivedNanos
                                 : previous.since().transferNanos(),
-                        sameState
-                                        && previousReport.data().historyComplete()
-                                                == report.data().historyComplete()
-                                ? previous.since().dataNanos()
-                                : arrivedNanos,
+                        sameData ? previous.since().dataNanos() : arrivedNanos,
                         report.acceptedTerm() == previousReport.acceptedTerm()
                                 ? previous.since().termNanos()
                                 : arrivedNanos),

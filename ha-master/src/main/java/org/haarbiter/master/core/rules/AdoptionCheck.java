@@ -12,6 +12,7 @@ import org.haarbiter.common.model.PreparationStatus;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.position.Position;
 import org.haarbiter.master.core.observed.AdoptionMode;
 import org.haarbiter.master.core.observed.EpochReports;
 import org.haarbiter.master.core.observed.GroupSnapshot;
@@ -343,6 +344,9 @@ public final class AdoptionCheck {
         MemberReport primary = primaryReport.report();
         Group outdated = snapshot.group();
         Policy policy = outdated == null ? snapshot.policyOnAdoption(primary.protocol()) : outdated.policy();
+        // The promotion does not wait for the applier, so no member would ever have what the operator has given up.
+        boolean dropsUnapplied = acceptDataLoss && !(primary.writable() && isRoot(primary));
+        Position kept = dropsUnapplied ? primaryReport.applied() : primaryReport.received();
         TreeMap<String, Member> members = new TreeMap<>();
         if (outdated != null) {
             // A member that does not report may have missed a switch that is not in the log.
@@ -365,8 +369,7 @@ public final class AdoptionCheck {
             // that appear in no position until its server restarts.
             boolean replicates =
                     (primary.protocol().streamed() ? !report.writable() : report.hasSource(primary.address()))
-                            && (primaryReport.received().covers(lastReport.received())
-                                    || (primary.writable() && !acceptDataLoss));
+                            && (kept.covers(lastReport.received()) || (primary.writable() && !acceptDataLoss));
             boolean inSync = report.member().equals(primary.member()) || replicates;
             MembershipStatus status = inSync ? MembershipStatus.IN_SYNC : MembershipStatus.OUT_OF_SYNC;
             members.put(report.member(), Member.of(report, status));
@@ -388,8 +391,6 @@ public final class AdoptionCheck {
         // A writable primary guarantees only the acks that it already requires; a fenced one starts with the policy's.
         int requiredAcks =
                 primary.writable() ? Math.min(primary.requiredAcks(), group.desiredAcks()) : group.initialAcks();
-        // The promotion does not wait for the applier, so no member would ever have what the operator has given up.
-        String minPosition = acceptDataLoss && !primary.writable() ? primary.applied() : primary.received();
         return new Fire(
                 new GroupAdopted(
                         snapshot.name(),
@@ -400,7 +401,7 @@ public final class AdoptionCheck {
                                 primary.member(),
                                 primary.instance(),
                                 requiredAcks,
-                                minPosition,
+                                dropsUnapplied ? primary.applied() : primary.received(),
                                 Math.max(0, RedisClusterSnapshot.claimedEpoch(primaryReport))),
                         acceptDataLoss,
                         members,
