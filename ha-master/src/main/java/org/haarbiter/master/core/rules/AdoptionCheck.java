@@ -346,7 +346,9 @@ public final class AdoptionCheck {
         Policy policy = outdated == null ? snapshot.policyOnAdoption(primary.protocol()) : outdated.policy();
         // The promotion does not wait for the applier, so no member would ever have what the operator has given up.
         boolean dropsUnapplied = acceptDataLoss && !(primary.writable() && isRoot(primary));
-        Position kept = dropsUnapplied ? primaryReport.applied() : primaryReport.received();
+        // What a stream consumer has not applied stays in the stream.
+        Position kept =
+                dropsUnapplied && !primary.protocol().streamed() ? primaryReport.applied() : primaryReport.received();
         TreeMap<String, Member> members = new TreeMap<>();
         if (outdated != null) {
             // A member that does not report may have missed a switch that is not in the log.
