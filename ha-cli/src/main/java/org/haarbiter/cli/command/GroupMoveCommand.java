@@ -81,7 +81,7 @@ final class GroupMoveCommand extends MutatingCommand {
             }
             int code = run(target);
             printMessage("An interrupted move does not transfer traffic classes: set them again"
-                    + " (hactl traffic-class set " + group + " ... --reason ...).");
+                    + " with 'hactl traffic-class set'.");
             return code;
         }
         sources.entrySet().removeIf(entry -> entry.getValue().epoch() == 0);

@@ -100,7 +100,7 @@ class SettingsReaderTest {
                 group: shard-7            # a comment
                 bytes: 5000000000
                 loud: true
-                kind: mariadb-gtid
+                kind: mariadb
                 server: "[::1]:3306"
                 masters: [10.0.0.1:7400, 10.0.0.2:7400]
                 tags: [a, b]

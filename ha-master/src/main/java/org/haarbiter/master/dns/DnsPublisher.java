@@ -65,6 +65,7 @@ public final class DnsPublisher implements AutoCloseable {
         PublishStatus(DesiredRecords desired, boolean served, String detail, List<VerificationResult> results) {
             this(desired, served, detail, results, System.currentTimeMillis());
         }
+
         public PublishStatus {
             results = List.copyOf(results);
         }

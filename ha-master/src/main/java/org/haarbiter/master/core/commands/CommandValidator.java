@@ -220,8 +220,7 @@ public final class CommandValidator {
         Group group = snapshot.group();
         if (group != null) {
             return CommandOutcome.rejected("group '" + name + "' is already adopted, with primary " + group.primary()
-                    + " (" + group.primaryMember().address() + "; to change its policy: hactl group set " + name
-                    + " ... --reason ...)");
+                    + " (" + group.primaryMember().address() + "; 'hactl group set' changes its policy)");
         }
         ReplicationProtocol kind = CommandArguments.protocol(command.registration());
         SortedSet<HostPort> members = CommandArguments.memberAddresses(command.registration());

@@ -1,6 +1,5 @@
 package org.haarbiter.master.core.state;
 
-
 /**
  * The time for which a group serves no writes because of a switch. It is part of the group's state from the start of
  * the switch until a primary is writable, so it survives a leader change and a restart. A switch that supersedes
