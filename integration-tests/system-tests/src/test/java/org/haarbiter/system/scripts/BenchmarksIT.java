@@ -33,7 +33,7 @@ class BenchmarksIT {
                 "site --return --groups 1",
                 "fleet --groups 1 --seconds 1 --runs 1",
                 "mass-failure --groups 40",
-                "mass-failure --sentinel --groups 1 --fault kills",
+                "mass-failure --sentinel --groups 40 --fault kills",
                 "growth --groups 1 --runs 1",
                 "dns --names 40 --seconds 1 --rounds 1 --rate 100",
                 "dns --conformance --packets 100",
