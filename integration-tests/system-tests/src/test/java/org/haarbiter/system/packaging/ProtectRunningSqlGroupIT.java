@@ -30,9 +30,9 @@ class ProtectRunningSqlGroupIT {
     /** The gate raises it, because it must pass on a machine of any speed. */
     private static final long MAX_GAP_MILLIS = Long.getLong("tutorial.max-gap-millis", 1_000);
 
-    /** These variables are replication positions, not settings. */
-    private static final String POSITIONS =
-            "'gtid_binlog_pos', 'gtid_binlog_state', 'gtid_current_pos', 'gtid_slave_pos', 'gtid_executed', 'gtid_purged', 'gtid_owned'";
+    /** These variables are not settings: the replication positions, and the UUID, which a rebuild replaces. */
+    private static final String STATE_VARIABLES =
+            "'gtid_binlog_pos', 'gtid_binlog_state', 'gtid_current_pos', 'gtid_slave_pos', 'gtid_executed', 'gtid_purged', 'gtid_owned', 'server_uuid'";
 
     @Test
     @Tag("gate")
@@ -234,7 +234,7 @@ class ProtectRunningSqlGroupIT {
         }
 
         private List<String> serverSettings() throws Exception {
-            return collect("mariadb -Ne \"SHOW GLOBAL VARIABLES WHERE Variable_name NOT IN (" + POSITIONS
+            return collect("mariadb -Ne \"SHOW GLOBAL VARIABLES WHERE Variable_name NOT IN (" + STATE_VARIABLES
                     + "); SHOW PLUGINS\"" + " && find /etc/mysql -type f -exec md5sum {} +");
         }
 
