@@ -246,6 +246,7 @@ public final class JraftNode implements ReplicatedLog {
                                     + " Remove this member from the cluster, and add it again with an empty directory",
                     null);
         }
+        transport.onNodeInitialized();
         generations.onLogOpened(raftNode.getLastLogIndex() == 0);
         raftNode.resetElectionTimeoutMs(settings.electionTimeoutMillis() / FIRST_ELECTION_DIVISOR);
     }

@@ -49,6 +49,7 @@ final class PeerTransport implements AutoCloseable {
     private final GenerationGuard generations;
     private final Map<HostPort, PeerLink> links = new ConcurrentHashMap<>();
     private final List<ReplicatorGroup> replicators = new CopyOnWriteArrayList<>();
+    private volatile boolean nodeInitialized;
     private volatile boolean isolated;
 
     /** Creates a transport for a process without a log. */
@@ -121,8 +122,16 @@ final class PeerTransport implements AutoCloseable {
         replicators.add(group);
     }
 
+    /** The library hands out its replicator group before it has initialized it. */
+    void onNodeInitialized() {
+        nodeInitialized = true;
+    }
+
     /** Resumes replication to a reconnected peer, on a thread that may wait for the node's lock. */
     void onPeerConnected(HostPort peer) {
+        if (!nodeInitialized) {
+            return;
+        }
         PeerId id = peerId(peer);
         for (ReplicatorGroup group : replicators) {
             runBlocking(() -> group.checkReplicator(id, true));
