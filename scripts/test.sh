@@ -11,7 +11,7 @@ usage: scripts/test.sh [--full | --suite NAME...] [--resume] [--jobs N]
        scripts/test.sh --list [--json]
 
   (no option)   The gate, at most 15 minutes on two cores: unit tests, scenarios, 200 simulator seeds, and on real servers the
-                engine contract, a failover of each engine, a join, an adoption and release, a rebuild and a crash rejoin.
+                engine contract, failovers of MySQL, MariaDB and Redis, a join, an adoption and release, a rebuild and a crash rejoin.
   --suite NAME  One suite, at most 15 minutes after the build. May be repeated.
   --full        All suites. Every test belongs to exactly one.
   --resume      Skip the suites that have passed on the same files. Their results are part of the report.
@@ -109,7 +109,7 @@ progress() {
 run_job() {
   local job=$1 directory=$output/$1 arguments=(failsafe:integration-test) gate='gate & !full-only' result=FAILED
   case $job in
-    gate/unit) arguments=(surefire:test spotless:check) ;;
+    gate/unit) arguments=(-DexcludedGroups=full-only surefire:test spotless:check) ;;
     gate/engines) arguments+=("-Dgroups=$gate & engines" -Pparallel-classes) ;;
     gate/system) arguments+=("-Dgroups=$gate & !engines" -Dtutorial.max-gap-millis=10000) ;;
     unit) arguments=(-Pthorough surefire:test spotless:check) ;;
@@ -191,7 +191,7 @@ pending=() needs=() options=()
 if [ "${#selection[@]}" -eq 0 ]; then
   selection=(gate)
   pending=(gate/system gate/unit gate/engines)
-  needs=(mysql mariadb redis elasticsearch bind knot prometheus systemd)
+  needs=(mysql mariadb redis bind knot prometheus systemd)
   # The join runs on hosts that install the Debian packages.
   options=(-Ppackages -Drpm.skip -Dcyclonedx.skip)
   rm -rf "$output/gate"
@@ -205,7 +205,7 @@ else
     fi
   done
   ! contains unit "${pending[@]}" || options+=(-Pthorough)
-  [[ ! ${pending[*]} =~ packages|tutorials ]] || options+=(-Ppackages)
+  [[ ! ${pending[*]} =~ packages|restarts|tutorials ]] || options+=(-Ppackages)
 fi
 for name in "${pending[@]}"; do
   rm -rf "${output:?}/$name"

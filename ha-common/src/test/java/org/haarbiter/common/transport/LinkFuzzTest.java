@@ -14,9 +14,11 @@ import org.haarbiter.common.protocol.MessageEncoder;
 import org.haarbiter.common.protocol.RandomMessages;
 import org.haarbiter.common.protocol.WireException;
 import org.haarbiter.common.protocol.WireLimits;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Fuzzes the masters' agent port and the agents' peer port. */
+@Tag("full-only")
 class LinkFuzzTest {
     @Test
     void arbitraryInputIsDecodedOrRejected() {

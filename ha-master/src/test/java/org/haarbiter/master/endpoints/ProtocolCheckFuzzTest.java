@@ -3,9 +3,11 @@ package org.haarbiter.master.endpoints;
 import java.util.List;
 import org.haarbiter.common.fuzz.Fuzz;
 import org.haarbiter.common.model.CheckKind;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Fuzzes the responses to protocol checks, which any checked endpoint controls. */
+@Tag("full-only")
 class ProtocolCheckFuzzTest {
     @Test
     void zooKeeper() {

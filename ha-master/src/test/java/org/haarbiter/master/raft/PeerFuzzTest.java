@@ -12,9 +12,11 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import org.haarbiter.common.fuzz.Fuzz;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Fuzzes the port that masters use to communicate with each other. */
+@Tag("full-only")
 class PeerFuzzTest {
     private static final String CLUSTER = "c";
 

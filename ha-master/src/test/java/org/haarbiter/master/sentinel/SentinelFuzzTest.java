@@ -15,9 +15,11 @@ import java.util.concurrent.Semaphore;
 import org.haarbiter.common.fuzz.Fuzz;
 import org.haarbiter.common.settings.Credentials;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Fuzzes the Sentinel port, which any host on the network can reach. */
+@Tag("full-only")
 class SentinelFuzzTest {
     private static final List<String> COMMANDS = List.of(
             "PING",

@@ -22,10 +22,12 @@ import org.haarbiter.master.core.endpoints.EndpointGroup;
 import org.haarbiter.master.core.state.AuditEvent;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Three real masters check three real web servers. */
+@Tag("full-only")
 class EndpointsTest {
     private static final List<String> MASTERS = List.of("m1", "m2", "m3");
 

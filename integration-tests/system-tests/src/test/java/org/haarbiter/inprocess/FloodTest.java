@@ -28,10 +28,12 @@ import org.haarbiter.common.protocol.MessageEncoder;
 import org.haarbiter.common.settings.Timing;
 import org.haarbiter.common.tls.TestCa;
 import org.haarbiter.common.tls.TlsContext;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Flooding the leader's ports (on loopback, for a few seconds) must not cost any primary its lease. */
+@Tag("full-only")
 class FloodTest {
     private static final int LEASE_MILLIS = 6_000;
     private static final Timing TIMING =

@@ -12,10 +12,12 @@ import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.hooks.HookSettings;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs real hook executables with real masters, Raft and agents. Servers and DNS are in memory. */
+@Tag("full-only")
 class HooksTest {
     private static final String PRINT_ENVIRONMENT = "env | grep -E '^(HA|ORC)_' | sort";
 

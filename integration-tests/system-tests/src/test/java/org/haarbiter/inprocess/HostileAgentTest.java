@@ -18,6 +18,7 @@ import org.haarbiter.common.protocol.MemberReportMessage;
 import org.haarbiter.common.protocol.NodeAddressMessage;
 import org.haarbiter.common.protocol.ProtocolMessage;
 import org.haarbiter.common.protocol.ServerStateMessage;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -25,6 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
  * An attacker with one agent's key can report anything about that member. No such report may affect the masters or
  * other groups.
  */
+@Tag("full-only")
 class HostileAgentTest {
     /** More than a master accepts from one sender in a burst. */
     private static final int BURST_SIZE = 60;

@@ -305,7 +305,7 @@ public final class TestReport {
                 errors.add(simpleName(name) + " must have the @Tag of exactly one suite in scripts/suites.txt, but has "
                         + own + ".");
             }
-            boolean inGate = unitTest || (hasTag(name, GATE, sources) && !hasTag(name, "full-only", sources));
+            boolean inGate = (unitTest || hasTag(name, GATE, sources)) && !hasTag(name, "full-only", sources);
             if (selection.contains(GATE) ? inGate : own.stream().anyMatch(selection::contains)) {
                 expected.add(name);
             }

@@ -3,10 +3,12 @@ package org.haarbiter.dns.server;
 import java.util.Arrays;
 import java.util.HexFormat;
 import org.haarbiter.common.fuzz.Fuzz;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.xbill.DNS.WireParseException;
 
 /** Fuzzes the embedded DNS server, which must accept arbitrary packets from spoofed addresses. */
+@Tag("full-only")
 class DnsFuzzTest {
     @Test
     void arbitraryPacketIsAnsweredOrDropped() {

@@ -18,9 +18,11 @@ import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.polling.Eventually;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests when a backup cluster is eligible for promotion, and which index it makes writable. */
+@Tag("full-only")
 class BackupClusterTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(20);
 

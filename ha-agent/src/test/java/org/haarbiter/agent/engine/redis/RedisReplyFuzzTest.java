@@ -15,9 +15,11 @@ import org.haarbiter.agent.engine.ServerTimeouts;
 import org.haarbiter.common.fuzz.Fuzz;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.settings.Credentials;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Connectivity checks log in to servers on other hosts, and a compromised server can respond with anything. */
+@Tag("full-only")
 class RedisReplyFuzzTest {
     private static final List<String[]> COMMANDS = List.of(
             new String[] {"AUTH", "repl", "secret"},

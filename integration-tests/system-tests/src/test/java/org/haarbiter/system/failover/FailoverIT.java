@@ -76,7 +76,6 @@ class FailoverIT {
     }
 
     @Test
-    @Tag("gate")
     void killedElasticsearchClusterIsReplaced() throws IOException, SQLException {
         Path workDir = workDirectory();
         try (TestCluster cluster =

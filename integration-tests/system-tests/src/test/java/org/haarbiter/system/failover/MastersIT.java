@@ -39,10 +39,12 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  * Kills and freezes masters and breaks their disks while a real group accepts writes. Master failures must never cause
  * a switch or prevent a necessary one. The tests share one cluster; the last two need root to mount a small tmpfs.
  */
-@Tag("masters")
+@Tag("restarts")
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class MastersIT {
-    private static final Duration TIMEOUT = Duration.ofSeconds(60);
+    /** Five masters that start together need over a minute of CPU time. */
+    private static final Duration TIMEOUT = Duration.ofMinutes(3);
+
     private static final int RATE = 200;
     private static final int MEMBERS = 3;
     private static final int MASTERS = 5;
@@ -159,7 +161,6 @@ class MastersIT {
 
     @Test
     @Order(4)
-    @Tag("gate")
     void failsOverWhenLeaderAndPrimaryDieTogether() throws IOException, SQLException {
         SqlServer oldPrimary = cluster.awaitSteady(TIMEOUT);
         String leader = cluster.masters().awaitLeader(TIMEOUT);

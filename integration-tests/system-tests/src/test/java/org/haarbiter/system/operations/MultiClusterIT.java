@@ -29,7 +29,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Two arbiter clusters form one fleet, and a group of real servers moves between them while clients write. */
-@Tag("masters")
+@Tag("restarts")
 class MultiClusterIT {
     private static final Duration TIMEOUT = Duration.ofMinutes(2);
     private static final int MEMBERS = 3;

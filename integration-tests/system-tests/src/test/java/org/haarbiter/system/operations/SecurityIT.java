@@ -40,7 +40,6 @@ import org.junit.jupiter.api.Test;
  * and encrypted.
  */
 @Tag("masters")
-@Tag("gate")
 class SecurityIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final int MASTERS = 3;

@@ -27,7 +27,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests the Debian packages and the archives that {@code mvn -Ppackages package} builds. */
-@Tag("packages")
+@Tag("restarts")
 class PackagesIT {
     private static final Duration TIMEOUT = Duration.ofMinutes(1);
     private static final int MEMBERS = 3;

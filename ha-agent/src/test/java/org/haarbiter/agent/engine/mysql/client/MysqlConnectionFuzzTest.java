@@ -15,9 +15,11 @@ import java.util.Locale;
 import org.haarbiter.common.fuzz.Fuzz;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.settings.Credentials;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Connectivity checks log in to servers on other hosts, and a compromised server can respond with anything. */
+@Tag("full-only")
 class MysqlConnectionFuzzTest {
     static final String GREETING = "\n8.4.0\0____abcdefgh\0__!__" + "__\25__________" + "abcdefghijkl\0";
     private static final String OK = "\0\0\0\2\0\0\0";
