@@ -102,10 +102,6 @@ final class CatchUpFaults {
     }
 
     private void schedule(int fromMillis, int toMillis, Runnable action) {
-        world.eventQueue.schedule(random.millis(fromMillis, toMillis), () -> {
-            if (!world.healed) {
-                action.run();
-            }
-        });
+        world.scheduleFault(random.millis(fromMillis, toMillis), action);
     }
 }

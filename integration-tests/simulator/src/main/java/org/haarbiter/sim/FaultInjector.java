@@ -57,6 +57,15 @@ final class FaultInjector {
         }
     }
 
+    /** Lets clients commit in groups, and makes each commit and each statement of a probe take up to 40 ms. */
+    void makeServersBusy(SeededRandom rng) {
+        forEachServer(server -> {
+            server.groupSize = 1 + rng.nextInt(3);
+            server.commitNanos = rng.millis(0, rng.percent(70) ? 5 : 40);
+        });
+        world.eventQueue.schedule(rng.millis(200, 2_000), () -> makeServersBusy(rng));
+    }
+
     /** Partitions a primary from its replicas until the network heals. The masters can still reach all members. */
     void isolatePrimary(SeededRandom rng, long endNanos) {
         world.checksConnectivity = true;
@@ -221,11 +230,7 @@ final class FaultInjector {
     }
 
     private void schedule(int fromMillis, int toMillis, Runnable action) {
-        world.eventQueue.schedule(random.millis(fromMillis, toMillis), () -> {
-            if (!world.healed) {
-                action.run();
-            }
-        });
+        world.scheduleFault(random.millis(fromMillis, toMillis), action);
     }
 
     /** Injects a sequence of faults with worst-case timing, which independent random faults would rarely produce. */

@@ -9,6 +9,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.Supplier;
 import org.haarbiter.common.model.DataLoss;
 import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.MemberReport;
@@ -70,7 +71,7 @@ final class InvariantChecker {
 
     private static final class GroupHistory {
         final TreeMap<String, Long> writerEpochs = new TreeMap<>();
-        final List<Long> ackedWrites = new ArrayList<>();
+        final WriteLedger ledger = new WriteLedger();
         final ArrayList<AckedWrite> recentWrites = new ArrayList<>();
 
         /** Transactions acknowledged to clients while configuration drift had disabled semi-sync, by server. */
@@ -101,8 +102,7 @@ final class InvariantChecker {
         final TreeMap<String, List<Long>> writesWithoutAck = new TreeMap<>();
 
         /**
-         * The current primary's writes that depended on an ack from an unmanaged replica. They move to {@link
-         * #ackedWrites} once the arbiter must have detected that replica.
+         * The current primary's writes that depended on an ack from an unmanaged replica. They are guaranteed once the arbiter must have detected that replica.
          */
         final List<Long> externallyAcked = new ArrayList<>();
 
@@ -140,6 +140,9 @@ final class InvariantChecker {
         /** The time from the start of the switch to the selection of the latest candidate. */
         long choiceNanos;
 
+        /** True once a replica with other writes under the primary's GTIDs has joined; see {@link Exemption#REUSED_GTID}. */
+        boolean reusedGtids;
+
         boolean lossAccepted;
         long lossEpoch;
 
@@ -169,7 +172,6 @@ final class InvariantChecker {
         /** The writes that the latest writable server has acknowledged, under any durability policy. */
         final List<Long> termWrites = new ArrayList<>();
 
-        boolean diverged;
         long lastAckNanos = Long.MIN_VALUE;
 
         /** The time at which the current switch began; {@link Long#MAX_VALUE} while no switch is under way. */
@@ -230,6 +232,17 @@ final class InvariantChecker {
         }
     }
 
+    /** True if a client has seen this write succeed, and no switch has lost it. */
+    boolean isAcknowledged(SimGroup group, long write) {
+        return history(group.name).ledger.contains(write);
+    }
+
+    /** The server that has acknowledged the newest write; empty if there is none. */
+    String lastWriter(SimGroup group) {
+        SimServer writer = history(group.name).lastAckServer;
+        return writer == null ? "" : writer.name;
+    }
+
     /** The primary of the highest epoch that any agent has accepted. */
     String latestPrimary(SimGroup group) {
         return history(group.name).primaries.lastEntry().getValue();
@@ -277,7 +290,6 @@ final class InvariantChecker {
                 checkCancelledCommits(history, chosen, oldGroup);
             }
             protectExternallyAcked(history, entry, oldGroup);
-            checkStaysReplicated(history, entry, oldGroup, newGroup);
         }
         if (entry instanceof PolicyEntries.RequiredAcksChanged
                 && oldGroup != null
@@ -286,7 +298,7 @@ final class InvariantChecker {
             // these writes.
             List<Long> unnoticed = history.writesWithoutAck.remove(newGroup.primary());
             if (unnoticed != null) {
-                history.ackedWrites.removeAll(unnoticed);
+                history.ledger.exempt(unnoticed::contains, Exemption.SETTINGS_CHANGED);
                 history.tamperedWrites
                         .computeIfAbsent(newGroup.primary(), name -> new ArrayList<>())
                         .addAll(unnoticed);
@@ -311,6 +323,9 @@ final class InvariantChecker {
         if (entry instanceof SwitchEntries.CandidateSelected chosen && oldGroup != null) {
             history.claims.put(chosen.epoch(), chosen.proof().loss());
             history.comparedAll |= chosen.proof().basis() == Proof.Basis.ALL_MEMBERS;
+            if (history.comparedAll) {
+                exemptWritesOnNoServer(history, simGroup(newGroup));
+            }
             history.choiceNanos = Math.max(0, world.eventQueue.now() - history.switchStartNanos);
             history.replicas = oldGroup.replicas().stream().map(Member::name).toList();
         }
@@ -321,28 +336,35 @@ final class InvariantChecker {
             history.writerEpochs.put(newGroup.primary(), newGroup.epoch());
             history.losslessChoice = newGroup.durability() == Durability.LOSSLESS;
         }
-        if (entry instanceof PolicyEntries.PolicyChanged) {
-            history.ackedWrites.clear();
+        if (oldGroup != null && oldGroup.durability() != newGroup.durability()) {
+            history.ledger.exempt(write -> true, Exemption.NOT_LOSSLESS);
             history.externallyAcked.clear();
             history.recentWrites.clear();
         }
+        checkReplicated(history, oldGroup, newGroup, () -> World.describe(entry));
     }
 
     /**
-     * Checks that an entry keeps what the lossless proof relies on: every acknowledged write is on W in-sync replicas, or
-     * within the minimum position. A violation loses a write only if the right servers fail next.
+     * Checks what the lossless proof relies on: every acknowledged write is on W in-sync replicas, or within the minimum
+     * position. Only an acknowledgement or an entry can change that. A violation loses a write only if the right servers
+     * fail next.
      */
-    private void checkStaysReplicated(GroupHistory history, LogEntry entry, Group before, Group after) {
+    private void checkReplicated(GroupHistory history, @Nullable Group before, Group group, Supplier<String> event) {
         long write = history.replicatedWrite;
-        if (write != 0
-                && history.replicatedEpoch == after.epoch()
-                && before.epoch() == after.epoch()
-                && isReplicated(before, write)
-                && !isReplicated(after, write)) {
+        if (!history.ledger.isGuaranteed(write) || isReplicated(group, write)) {
+            return;
+        }
+        // A restored log does not describe the servers, and an operator may accept a loss. No later entry may add to
+        // that.
+        if ((world.restores == 0 && !history.lossAccepted)
+                || (before != null
+                        && before.epoch() == group.epoch()
+                        && history.replicatedEpoch == group.epoch()
+                        && isReplicated(before, write))) {
             throw violation(
                     UNDER_REPLICATED,
-                    "after " + World.describe(entry) + ", fewer than " + after.requiredAcks()
-                            + " in-sync replicas have received " + SimServer.format(write));
+                    "after " + event.get() + ", fewer than " + group.requiredAcks() + " in-sync replicas have received "
+                            + SimServer.format(write));
         }
     }
 
@@ -373,10 +395,11 @@ final class InvariantChecker {
         }
     }
 
-    /** Records the last of the writes that a cancellation has completed without an ack. */
+    /** Records a write that a cancellation has completed without an ack. */
     void onCancelled(SimServer server, long transaction) {
         world.count("commit-cancelled");
         history(server.group.name).cancelled.add(transaction);
+        history(server.group.name).ledger.add(transaction, Exemption.CANCELLED);
     }
 
     /** Checks that a candidate has the cancelled commits of which the selecting leader had a report. Nothing protects the others. */
@@ -401,6 +424,7 @@ final class InvariantChecker {
     /** Records a write that committed only because an unmanaged replica acknowledged it. */
     void onExternalAck(SimServer server, long transaction) {
         world.count("acked-by-unmanaged-replica");
+        history(server.group.name).ledger.add(transaction, Exemption.OUTSIDE_CLIENT);
         Group committed = latestState().group(server.group.name);
         if (committed != null
                 && committed.primary().equals(server.name)
@@ -422,7 +446,7 @@ final class InvariantChecker {
                     || (report != null && ExternalReplicaFaults.showsExternalSyncReplica(report.report()));
             if (noticed && !history.externallyAcked.isEmpty()) {
                 world.count("switch-after-unmanaged-acks");
-                history.ackedWrites.addAll(history.externallyAcked);
+                history.ledger.guarantee(history.externallyAcked, Exemption.OUTSIDE_CLIENT);
             }
             history.externallyAcked.clear();
         } else if (entry instanceof PolicyEntries.UnmanagedAcksChanged changed
@@ -432,7 +456,7 @@ final class InvariantChecker {
             List<Long> reported = history.externallyAcked.stream()
                     .filter(transaction -> primary.includes(report.received(), transaction))
                     .toList();
-            history.ackedWrites.addAll(reported);
+            history.ledger.guarantee(reported, Exemption.OUTSIDE_CLIENT);
             history.externallyAcked.removeAll(reported);
         }
     }
@@ -551,7 +575,8 @@ final class InvariantChecker {
         Group committed = latestState().group(server.group.name);
         if (committed != null && committed.primary().equals(server.name) && server.group.isLossless()) {
             world.count("config-drift-reverted");
-            history.ackedWrites.addAll(history.tamperedWrites.getOrDefault(server.name, List.of()));
+            history.ledger.guarantee(
+                    history.tamperedWrites.getOrDefault(server.name, List.of()), Exemption.SETTINGS_CHANGED);
         }
         history.tamperedWrites.remove(server.name);
         history.writesWithoutAck.remove(server.name);
@@ -659,7 +684,9 @@ final class InvariantChecker {
                 // guarantees.md excludes writes during a drift of the settings, and restores that no master can detect.
                 if (!server.contains(transaction)
                         && !history.ackedDuringDrift.contains(transaction)
-                        && !history.erased.contains(transaction)) {
+                        && !history.unreported.contains(transaction)
+                        && !(history.erased.contains(transaction)
+                                && server.group.servers.stream().noneMatch(other -> other.contains(transaction)))) {
                     throw violation(
                             FALSE_CLAIM,
                             server.name + " became writable at epoch " + epoch + " without acknowledged write "
@@ -706,40 +733,42 @@ final class InvariantChecker {
         boolean newEpoch = epoch > history.promotedEpoch;
         history.promotedEpoch = epoch;
         history.lastPromoted = server;
-        if (group.isLossless()) {
-            checkNoLoss(history, group, server, epoch);
-        } else {
+        if (!group.isLossless()) {
             checkBoundedLoss(history, group, server, epoch);
         }
+        checkNoLoss(history, group, server, epoch);
         if (newEpoch) {
             checkClaim(history, server, epoch);
         }
     }
 
+    /** Only MariaDB's recovery and a restore remove what a server had. */
+    private static void exemptWritesOnNoServer(GroupHistory history, SimGroup group) {
+        history.ledger.exempt(
+                t -> (group.kind == ReplicationProtocol.MARIADB || history.erased.contains(t))
+                        && group.servers.stream().noneMatch(other -> other.contains(t)),
+                Exemption.ON_NO_SERVER);
+    }
+
     private void checkNoLoss(GroupHistory history, SimGroup group, SimServer server, long epoch) {
+        WriteLedger ledger = history.ledger;
         if (history.lossAccepted && epoch >= history.lossEpoch) {
-            history.ackedWrites.removeIf(t -> !server.contains(t));
+            ledger.exempt(t -> !server.contains(t), Exemption.ACCEPTED_LOSS);
             history.lossAccepted = false;
-            history.diverged = true;
         }
-        // Excuse a write that no server has any more after a MariaDB restart or a restore. After a restore, this is
-        // allowed only if the candidate was selected by comparing all members.
-        boolean comparedAll = history.comparedAll;
+        if (history.comparedAll) {
+            exemptWritesOnNoServer(history, group);
+        }
         history.comparedAll = false;
-        if (history.ackedWrites.removeIf(
-                t -> (group.kind == ReplicationProtocol.MARIADB || (comparedAll && history.erased.contains(t)))
-                        && group.servers.stream().noneMatch(other -> other.contains(t)))) {
-            world.count("acked-write-on-no-server");
-        }
-        history.ackedWrites.removeIf(t -> history.unreported.contains(t) && !server.contains(t));
-        for (long transaction : history.ackedWrites) {
-            if (!server.contains(transaction)) {
-                throw violation(
-                        "3 no acknowledged write is lost",
-                        server.name + " became writable at epoch " + epoch + " without acknowledged write "
-                                + SimServer.format(transaction));
-            }
-        }
+        ledger.exempt(t -> history.unreported.contains(t) && !server.contains(t), Exemption.UNDETECTED_RESTORE);
+        ledger.exempt(t -> history.reusedGtids && server.hasGtid(t) && !server.contains(t), Exemption.REUSED_GTID);
+        ledger.removeLost(server, exemption -> world.count("lost-" + exemption));
+        ledger.guaranteed().filter(t -> !server.contains(t)).findFirst().ifPresent(transaction -> {
+            throw violation(
+                    "3 no acknowledged write is lost",
+                    server.name + " became writable at epoch " + epoch + " without acknowledged write "
+                            + SimServer.format(transaction));
+        });
     }
 
     /**
@@ -776,6 +805,7 @@ final class InvariantChecker {
             // A commit made while drift has disabled semi-sync has no durability guarantee until the Raft log records
             // the drift.
             world.count("acked-during-config-drift");
+            history.ledger.add(transaction, Exemption.SETTINGS_CHANGED);
             history.tamperedWrites
                     .computeIfAbsent(server.name, name -> new ArrayList<>())
                     .add(transaction);
@@ -817,19 +847,25 @@ final class InvariantChecker {
             history.lastAckServer = server;
         }
         if (committed == null && server.requiredAcks == 0) {
-            // The group is not adopted yet, so no guarantee covers a write that only this server has.
+            history.ledger.add(transaction, Exemption.NOT_ADOPTED);
             return;
         }
         if (lossless && (epoch >= history.lossEpoch)) {
-            history.ackedWrites.add(transaction);
-            history.replicatedWrite = server.semiSyncTampered ? 0 : transaction;
+            history.ledger.add(transaction, null);
+            history.replicatedWrite = transaction;
             history.replicatedEpoch = epoch;
+            if (committed != null) {
+                checkReplicated(history, null, committed, () -> "its acknowledgement by " + server.name);
+            }
             if (server.semiSyncTampered) {
                 history.writesWithoutAck
                         .computeIfAbsent(server.name, name -> new ArrayList<>())
                         .add(transaction);
             }
-        } else if (group.policy().durability() == Durability.BOUNDED) {
+            return;
+        }
+        history.ledger.add(transaction, lossless ? Exemption.ACCEPTED_LOSS : Exemption.NOT_LOSSLESS);
+        if (group.policy().durability() == Durability.BOUNDED) {
             history.recentWrites.add(new AckedWrite(transaction, world.eventQueue.now()));
         }
     }
@@ -878,7 +914,7 @@ final class InvariantChecker {
                     && server.isResponsive()
                     && !server.rebuilding
                     && !server.brokenApplier
-                    && history.ackedWrites.stream().allMatch(server::contains)
+                    && history.ledger.guaranteed().allMatch(server::contains)
                     && coversMinPosition(group, server)
                     && !primaryHasErrantWrites(group, server)
                     // A replica with a broken applier may have additional writes, and the masters cannot rule out that
@@ -928,7 +964,7 @@ final class InvariantChecker {
     void onReplicating(SimServer replica, SimServer source) {
         GroupHistory history = history(replica.group.name);
         history.unreported.addAll(history.unreportedAfterCatchUp.getOrDefault(replica.name, List.of()));
-        if (history.promotedEpoch == 0 || history.lastPromoted != source || history.diverged) {
+        if (history.promotedEpoch == 0 || history.lastPromoted != source) {
             return;
         }
         Group group = latestState().group(replica.group.name);
@@ -939,7 +975,9 @@ final class InvariantChecker {
             return;
         }
         long extra = replica.firstClientWriteMissingFrom(source);
-        if (extra != 0 && source.isUp() && !(group.phase() instanceof Phase.Sealing)) {
+        if (extra != 0 && source.hasGtid(extra) && history.lossEpoch > 0) {
+            history.reusedGtids = true;
+        } else if (extra != 0 && source.isUp() && !(group.phase() instanceof Phase.Sealing)) {
             throw violation(
                     "10 replicas do not diverge",
                     replica.name + " replicates from " + source.name + " and has " + SimServer.format(extra)

@@ -117,10 +117,6 @@ final class ProbeFaults {
     }
 
     private void schedule(int fromMillis, int toMillis, Runnable action) {
-        world.eventQueue.schedule(random.millis(fromMillis, toMillis), () -> {
-            if (!world.healed) {
-                action.run();
-            }
-        });
+        world.scheduleFault(random.millis(fromMillis, toMillis), action);
     }
 }

@@ -14,7 +14,6 @@ import org.jspecify.annotations.Nullable;
  * have their own range of seeds, and inject all other faults too.
  */
 final class RebuildFaults {
-    static final int FIRST_SEED = 500_000_001;
     static final RebuildLimits LIMITS = new RebuildLimits(1, 10, 500, 2_000);
 
     private final World world;
@@ -64,11 +63,7 @@ final class RebuildFaults {
     }
 
     private void schedule(int fromMillis, int toMillis, Runnable action) {
-        world.eventQueue.schedule(random.millis(fromMillis, toMillis), () -> {
-            if (!world.healed) {
-                action.run();
-            }
-        });
+        world.scheduleFault(random.millis(fromMillis, toMillis), action);
     }
 
     /** True if the operator leaves this member's rebuild to the leader. */

@@ -139,11 +139,11 @@ final class RestoreFaults {
      * True if the primary's reported position includes the given transaction of {@code owner}, both on every running
      * master and in the agent's current report, which a restarted master will receive.
      */
-    private boolean reportedToAllMasters(SimServer primary, SimServer owner, long transaction) {
+    static boolean reportedToAllMasters(SimServer primary, SimServer owner, long transaction) {
         MemberReport report = primary.group.agent(primary.name).report();
         return report != null
                 && owner.includes(primary.group.kind.parse(report.received()), transaction)
-                && world.masters.stream()
+                && primary.group.world.masters.stream()
                         .allMatch(master -> !master.isUp() || hasReported(master, primary, owner, transaction));
     }
 
@@ -236,10 +236,6 @@ final class RestoreFaults {
     }
 
     private void schedule(int fromMillis, int toMillis, Runnable action) {
-        world.eventQueue.schedule(random.millis(fromMillis, toMillis), () -> {
-            if (!world.healed) {
-                action.run();
-            }
-        });
+        world.scheduleFault(random.millis(fromMillis, toMillis), action);
     }
 }

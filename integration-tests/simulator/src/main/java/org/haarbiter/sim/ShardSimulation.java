@@ -5,26 +5,25 @@ import java.util.List;
 import java.util.Objects;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import java.util.function.BooleanSupplier;
-import java.util.function.Predicate;
 import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.common.model.TargetRole;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Phase;
 
 /**
- * Simulates a Redis Cluster with leases. First the site with most primaries is cut off, and the others must take over. Random partitions,
- * crashes and switchovers follow, some right after an election, and then every shard must recover.
+ * Simulates a Redis Cluster. With leases, the site with most primaries is first cut off, and the others must take over. Random partitions,
+ * crashes and switchovers follow, some right after an election. Then every shard must recover, and the log must name its primary.
  */
 final class ShardSimulation {
-    /** This seed and all higher ones simulate a Redis Cluster. */
-    static final int FIRST_SEED = 1_000_000_001;
-
     static final String STALE_CLAIM = "30 a replaced Redis Cluster primary never regains its slots";
+
+    static final String INTERFERENCE = "31 without leases, only an exited Redis Cluster primary is replaced by force";
 
     private static final long SECOND = 1_000_000_000L;
     private static final int FAULTS = 12;
 
     final World world;
+    final boolean leases;
     final List<SimClusterNode> nodes = new ArrayList<>();
     private final TreeMap<String, SimClusterAgent> agents = new TreeMap<>();
     private final TreeSet<String> writtenShards = new TreeSet<>();
@@ -34,6 +33,7 @@ final class ShardSimulation {
 
     ShardSimulation(World world, SeededRandom random) {
         this.world = world;
+        this.leases = world.config.kind().usesLeases();
         this.random = random;
         this.shards = 3 + random.nextInt(3);
         int replicas = 1 + random.nextInt(2);
@@ -46,7 +46,7 @@ final class ShardSimulation {
                 SimClusterNode node = new SimClusterNode(name, "g" + shard, this, random.split(name));
                 world.sites.put(name, site);
                 nodes.add(node);
-                agents.put(name, new SimClusterAgent(node, site, this, random.split("agent-" + name)));
+                agents.put(name, new SimClusterAgent(node, this, random.split("agent-" + name)));
             }
         }
         for (int shard = 1; shard <= shards; shard++) {
@@ -67,21 +67,23 @@ final class ShardSimulation {
         agents.values().forEach(SimClusterAgent::start);
         write();
         awaitWrites("after the adoption");
-        runUntil(() -> false, 2 * SECOND);
+        world.runFor(2 * SECOND);
 
-        isolate(host -> "s1".equals(world.sites.get(host)));
-        runUntil(() -> false, 2 * SECOND);
-        awaitWrites("after the site with most primaries was cut off");
-        world.network.heal();
+        if (leases) {
+            world.partition(host -> "s1".equals(world.sites.get(host)));
+            world.runFor(2 * SECOND);
+            awaitWrites("after the site with most primaries was cut off");
+            world.network.heal();
+        }
 
         injecting = true;
         for (int i = 0; i < FAULTS; i++) {
             injectFault();
-            runUntil(() -> false, random.millis(10, 5_000));
+            world.runFor(random.millis(10, 5_000));
         }
         injecting = false;
         world.network.heal();
-        runUntil(() -> false, 9 * SECOND);
+        world.runFor(9 * SECOND);
         awaitWrites("after all faults have healed");
     }
 
@@ -91,13 +93,13 @@ final class ShardSimulation {
         switch (random.nextInt(10)) {
             case 0, 1 -> {
                 world.network.heal();
-                isolate(host -> Objects.equals(site, world.sites.get(host)));
+                world.partition(host -> Objects.equals(site, world.sites.get(host)));
             }
-            case 2 -> isolate(node.name::equals);
+            case 2 -> world.partition(node.name::equals);
             case 3 -> {
                 // The masters' majority and Redis Cluster's may then be on different sides.
                 world.network.heal();
-                isolate(host -> random.percent(50));
+                world.partition(host -> random.percent(50));
             }
             case 4 -> world.network.heal();
             case 5 ->
@@ -126,20 +128,6 @@ final class ShardSimulation {
         }
     }
 
-    /** Cuts the matching hosts off from all others. */
-    private void isolate(Predicate<String> matches) {
-        List<String> inside = world.sites.keySet().stream().filter(matches).toList();
-        world.eventQueue.log("partition: " + inside);
-        for (String host : inside) {
-            for (String other : world.sites.keySet()) {
-                if (!inside.contains(other)) {
-                    world.network.cut(host, other, true);
-                    world.network.cut(other, host, true);
-                }
-            }
-        }
-    }
-
     /** Kills a node, which its service manager restarts. */
     void kill(SimClusterNode node) {
         if (node.isUp()) {
@@ -155,7 +143,7 @@ final class ShardSimulation {
             if (random.percent(50)) {
                 kill(node);
             } else {
-                isolate(node.name::equals);
+                world.partition(node.name::equals);
             }
         }
     }
@@ -163,7 +151,8 @@ final class ShardSimulation {
     /** Checks that the logged primary loses its slots only to the logged candidate. It would discard its acknowledged writes. */
     void onDemoted(SimClusterNode node, SimClusterNode claimant) {
         Group group = world.invariants.latestState().group(node.shard);
-        if (group != null
+        if (leases
+                && group != null
                 && group.primary().equals(node.name)
                 && !(group.phase() instanceof Phase.Electing electing
                         && electing.candidate().equals(claimant.name))) {
@@ -171,7 +160,20 @@ final class ShardSimulation {
         }
     }
 
-    /** Clients write to every node. Only the logged primary may acknowledge, and not once its successor's election has begun. */
+    /** Checks that an agent without leases overrules Redis Cluster only for a primary whose logged process has exited. */
+    void onElectionRequested(SimClusterNode candidate, TargetRole role) {
+        Group group = Objects.requireNonNull(world.invariants.latestState().group(candidate.shard));
+        SimClusterNode primary = agent(group.primary()).node;
+        boolean running = primary.isUp() && primary.instance().equals(group.primaryInstance());
+        if (!leases
+                && (role == TargetRole.TAKE_OVER
+                        || (role == TargetRole.ELECT_FORCED && running && primary == candidate.primary()))) {
+            throw world.invariants.violation(
+                    INTERFERENCE, candidate.name + " is told to " + role + " although " + primary.name + " is running");
+        }
+    }
+
+    /** Clients write to every node. With leases, only the logged primary may acknowledge, and not once its successor's election has begun. */
     private void write() {
         world.eventQueue.schedule(random.millis(10, 40), this::write);
         for (SimClusterNode node : nodes) {
@@ -180,7 +182,10 @@ final class ShardSimulation {
             }
             Group group = world.invariants.latestState().group(node.shard);
             if (group == null || !group.primary().equals(node.name) || group.phase() instanceof Phase.Electing) {
-                throw world.invariants.violation("1 single writer", node.name + " accepts writes but was replaced");
+                if (leases) {
+                    throw world.invariants.violation("1 single writer", node.name + " accepts writes but was replaced");
+                }
+                continue;
             }
             world.ackedWrites++;
             writtenShards.add(node.shard);
@@ -189,7 +194,7 @@ final class ShardSimulation {
 
     private void awaitWrites(String when) {
         writtenShards.clear();
-        if (!runUntil(() -> writtenShards.size() == shards, 60 * SECOND)) {
+        if (!world.runUntil(() -> writtenShards.size() == shards, 60 * SECOND)) {
             List<String> stalled = nodes.stream()
                     .map(node -> node.shard)
                     .distinct()
@@ -198,15 +203,5 @@ final class ShardSimulation {
                     .toList();
             throw world.invariants.violation("progress", "no writes " + when + " in " + stalled);
         }
-    }
-
-    private boolean runUntil(BooleanSupplier condition, long timeoutNanos) {
-        long endNanos = world.eventQueue.now() + timeoutNanos;
-        while (!condition.getAsBoolean()) {
-            if (!world.eventQueue.step(endNanos)) {
-                return false;
-            }
-        }
-        return true;
     }
 }

@@ -14,12 +14,15 @@ import org.haarbiter.common.model.TargetRole;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A Redis Cluster node with {@code cluster-replica-no-failover yes}: its epochs, votes, and the rules for conflicting claims from the Redis
- * Cluster specification. The node timeout is infinite, which is the worst case: a primary that is cut off never stops writing unless it is
- * fenced. Epochs and roles survive a restart, and the fence is then set.
+ * A Redis Cluster node: its epochs, votes, and the rules for conflicting claims from the Redis Cluster specification. Epochs and roles
+ * survive a restart. A primary that is cut off never stops writing unless it is fenced, which is the worst case.
+ *
+ * <p>With leases it has {@code cluster-replica-no-failover yes}, and starts fenced. Without, a replica asks for votes after the node timeout.
  */
 final class SimClusterNode extends SimProcess {
     static final long ELECTION_NANOS = ShardStatus.ELECTION_TIMEOUT_MILLIS * 1_000_000;
+
+    private static final long NODE_TIMEOUT_NANOS = 3_000_000_000L;
 
     /** A primary's claim to the slots of its shard. */
     private record Claim(SimClusterNode node, long epoch) {}
@@ -41,6 +44,7 @@ final class SimClusterNode extends SimProcess {
     private long electionEpoch;
     private long electionEndNanos;
     private int starts;
+    private long startNanos;
 
     private long history = 0xa;
     private long offset = 1;
@@ -65,13 +69,19 @@ final class SimClusterNode extends SimProcess {
     void start() {
         markStarted();
         starts++;
-        fenced = true;
+        fenced = simulation.leases;
         electionEpoch = 0;
+        startNanos = eventQueue.now();
         gossip();
     }
 
     private Claim ownClaim() {
         return claims.getOrDefault(shard, new Claim(this, 0));
+    }
+
+    /** The shard's primary, as far as this node knows. */
+    SimClusterNode primary() {
+        return ownClaim().node();
     }
 
     boolean isPrimary() {
@@ -88,6 +98,14 @@ final class SimClusterNode extends SimProcess {
 
     private void gossip() {
         broadcast();
+        long now = eventQueue.now();
+        if (!simulation.leases
+                && !isPrimary()
+                && now - Math.max(lastContactNanos, startNanos) > NODE_TIMEOUT_NANOS
+                && now > electionEndNanos) {
+            simulation.world.count("automatic-election");
+            requestVotes();
+        }
         schedule(random.millis(200, 600), this::gossip);
     }
 
@@ -136,7 +154,7 @@ final class SimClusterNode extends SimProcess {
 
     /** Runs {@code CLUSTER FAILOVER}. The command without an option first needs the primary's response. */
     void failover(TargetRole role) {
-        SimClusterNode primary = ownClaim().node();
+        SimClusterNode primary = primary();
         if (primary == this) {
             return;
         }
@@ -227,12 +245,12 @@ final class SimClusterNode extends SimProcess {
 
     /** What the agent's probe returns.  */
     Observation probe() {
-        SimClusterNode primary = ownClaim().node();
+        SimClusterNode primary = primary();
         boolean linkUp =
                 primary != this && (simulation.world.network.isCut(primary.name, name) ? !resetsLinks : primary.isUp());
         String position = Long.toHexString(history) + ":" + offset + earlierHistories;
-        ShardStatus status =
-                new ShardStatus("cluster", claims.size(), ownClaim().epoch(), isPrimary(), false, currentEpoch, false);
+        ShardStatus status = new ShardStatus(
+                "cluster", claims.size(), ownClaim().epoch(), isPrimary(), false, currentEpoch, !simulation.leases);
         return new Observation(
                 new ServerStatus(ServerState.RUNNING, "", instance(), name, "7.0.15", isPrimary() && !fenced, status),
                 new ReplicationStatus(

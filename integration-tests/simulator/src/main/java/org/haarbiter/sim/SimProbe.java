@@ -194,7 +194,8 @@ final class SimProbe implements ServerProbe<WatchedProcess> {
         if (fault != null && hasFault(Kind.STALLED)) {
             return fault.endNanos() - world.eventQueue.now();
         }
-        return hasFault(Kind.SLOW) ? random.millis(80, 500) : 0;
+        // On a busy server, commits and commands complete between the two statements of a probe.
+        return hasFault(Kind.SLOW) ? random.millis(80, 500) : server.commitNanos;
     }
 
     private void onResponse(Request request, Observation response) {
@@ -219,13 +220,21 @@ final class SimProbe implements ServerProbe<WatchedProcess> {
                 && !rejected
                 && !hasFault(Kind.PARTIAL)
                 && !(hasFault(Kind.SLOW) && random.percent(30))) {
-            lastComplete = server.probe();
+            lastComplete = secondStatement(response);
             return combine(response, lastComplete, true);
         }
         world.count("probe-partial");
         Observation partial =
                 combine(response, lastComplete == null ? withoutReplication(response) : lastComplete, false);
         return rejected ? inState(partial, ServerState.REJECTING) : partial;
+    }
+
+    /** The replication state now. It lacks the server's own commits, which only the first statement reads. */
+    private Observation secondStatement(Observation first) {
+        Observation now = server.probe();
+        return first.writable() && now.source() == null
+                ? new Observation(now.server(), first.replication(), now.ackStatus(), now.sendsAcks(), now.problems())
+                : now;
     }
 
     /** What a SQL engine reports if it has never read the replication state of this process. */
@@ -238,7 +247,7 @@ final class SimProbe implements ServerProbe<WatchedProcess> {
                 response.problems());
     }
 
-    /** Takes the server's status and applied position from {@code first}, and the replication state from {@code second}. */
+    /** Takes the server's status, applied position and waiting commits from {@code first}, and the replication state from {@code second}. */
     private Observation combine(Observation first, Observation second, boolean complete) {
         return new Observation(
                 first.server(),
@@ -250,7 +259,8 @@ final class SimProbe implements ServerProbe<WatchedProcess> {
                         first.applied(),
                         second.lagMillis(),
                         second.sourceLastSeenMillis()),
-                second.ackStatus(),
+                second.ackStatus()
+                        .withWaiting(second.waitingMillis(), first.ackStatus().waitingCommits()),
                 second.sendsAcks(),
                 first.problems(),
                 first.data().withValidity(server.rebuilding ? DataValidity.REBUILD_INTERRUPTED : DataValidity.VALID),

@@ -5,12 +5,15 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.Collections;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.ObservedData;
 import org.haarbiter.common.model.AckStatus;
@@ -40,7 +43,11 @@ import org.jspecify.annotations.Nullable;
  */
 final class SimServer extends SimProcess {
     private static final int SOURCE_TIMEOUT_MILLIS = 1_000;
-    private static final int ORIGIN_SHIFT = 40;
+
+    /** A transaction is a long: its origin, then how often its GTID was issued before, then its sequence number. */
+    private static final int ORIGIN_SHIFT = 56;
+
+    private static final int REUSE_SHIFT = 32;
 
     /** The state of one replication connection, shared by the source and the replica. */
     private final class BinlogDump {
@@ -68,7 +75,16 @@ final class SimServer extends SimProcess {
         }
     }
 
-    private record PendingCommit(long transaction, int index, long sinceNanos) {}
+    /**
+     * Transactions that were logged together. They wait for the acks of the last one, and complete together.
+     *
+     * @param length the length of the log that includes them
+     */
+    private record CommitGroup(List<Long> transactions, int length, long sinceNanos) {
+        long last() {
+            return transactions.get(transactions.size() - 1);
+        }
+    }
 
     final SimGroup group;
     final int number;
@@ -83,14 +99,31 @@ final class SimServer extends SimProcess {
     private final BitSet[] visible;
 
     /** The transactions that a source has ever sent to this server, including those that it has lost since. */
-    private final BitSet[] everReceived;
+    private final Set<Long> everReceived = new HashSet<>();
+
+    /** The stored transactions whose GTID was issued more than once, by GTID. A GTID alone does not identify them. */
+    private final TreeMap<Long, Long> reused = new TreeMap<>();
 
     private final BitSet[] applied;
     /** The highest logged sequence number of each originating server, as in MariaDB's {@code gtid_binlog_state}. */
     private final int[] lastLogged;
 
+    /** The sequence numbers that this server has ever issued. */
+    private final BitSet issued = new BitSet();
+
+    private int reuses;
     private long lastStored;
-    private final ArrayDeque<PendingCommit> pendingCommits = new ArrayDeque<>();
+    private final ArrayDeque<CommitGroup> pendingCommits = new ArrayDeque<>();
+
+    /** True while the storage engine commits the first of {@link #pendingCommits}, whose wait has ended. */
+    private boolean committing;
+
+    /** How long the storage engine takes for a commit. A group is invisible, and its clients wait, until then. */
+    long commitNanos;
+
+    /** The number of clients that commit at the same time. */
+    int groupSize = 1;
+
     private long committedAt;
 
     /** For MariaDB: the agent's durable record of the commits that succeeded without an ack. */
@@ -228,13 +261,13 @@ final class SimServer extends SimProcess {
         this.network = network;
         this.random = random;
         this.relayLogRecovery = group.kind == ReplicationProtocol.MYSQL
+                && !group.world.config.unattended()
                 && random.split("relay_log_recovery").percent(20);
         this.address = new HostPort(name, 3306);
         // The masters match this ID with the origins in a position, to tell errant transactions from acknowledged ones.
         this.serverId = group.kind == ReplicationProtocol.MARIADB ? Integer.toString(number) : group.uuids[number];
         this.stored = newBitSets(servers);
         this.visible = newBitSets(servers);
-        this.everReceived = newBitSets(servers);
         this.applied = newBitSets(servers);
         this.lastLogged = new int[servers + 1];
     }
@@ -264,20 +297,55 @@ final class SimServer extends SimProcess {
     }
 
     static String format(long transaction) {
-        return origin(transaction) + ":" + sequence(transaction);
+        long reuse = (transaction ^ gtid(transaction)) >>> REUSE_SHIFT;
+        return origin(transaction) + ":" + sequence(transaction) + (reuse == 0 ? "" : " (reuse " + reuse + ")");
+    }
+
+    /** What servers and positions know of a transaction. */
+    private static long gtid(long transaction) {
+        return ((long) origin(transaction) << ORIGIN_SHIFT) | sequence(transaction);
+    }
+
+    private static String mariadbGtid(long transaction) {
+        return "0-" + origin(transaction) + "-" + sequence(transaction);
+    }
+
+    /** Creates a transaction of this server. It differs from every earlier one, even if a loss of data has freed its GTID. */
+    private long newTransaction(int sequence) {
+        long gtid = ((long) number << ORIGIN_SHIFT) | sequence;
+        if (!issued.get(sequence)) {
+            issued.set(sequence);
+            return gtid;
+        }
+        group.world.count("gtid-reused");
+        return gtid | ((long) ++reuses << REUSE_SHIFT);
+    }
+
+    private void store(long transaction) {
+        stored[origin(transaction)].set(sequence(transaction));
+        if (transaction == gtid(transaction)) {
+            reused.remove(transaction);
+        } else {
+            reused.put(gtid(transaction), transaction);
+        }
+    }
+
+    boolean hasGtid(long transaction) {
+        return stored[origin(transaction)].get(sequence(transaction));
     }
 
     String instance() {
         return name + "#" + starts;
     }
 
+    /** True if the server has this very write, and not only another with its GTID. */
     boolean contains(long transaction) {
-        return stored[origin(transaction)].get(sequence(transaction));
+        return hasGtid(transaction) && reused.getOrDefault(gtid(transaction), gtid(transaction)) == transaction;
     }
 
     /** True if the server has the transaction, or had received it before it lost data. */
     boolean hasReceived(long transaction) {
-        return contains(transaction) || everReceived[origin(transaction)].get(sequence(transaction));
+        return contains(transaction) || everReceived.contains(transaction);
     }
 
     /** A transaction that this server has and {@code other} is missing; 0 if there is none. */
@@ -298,10 +366,17 @@ final class SimServer extends SimProcess {
                 missing.andNot(group.servers.get(i - 1).errant);
             }
             if (!missing.isEmpty()) {
-                return ((long) i << ORIGIN_SHIFT) | missing.nextSetBit(0);
+                long gtid = ((long) i << ORIGIN_SHIFT) | missing.nextSetBit(0);
+                return reused.getOrDefault(gtid, gtid);
             }
         }
-        return 0;
+        return Stream.concat(reused.keySet().stream(), other.reused.keySet().stream())
+                .map(gtid -> reused.getOrDefault(gtid, gtid))
+                .filter(t -> contains(t) && !other.contains(t))
+                .filter(t -> !clientWritesOnly
+                        || !group.servers.get(origin(t) - 1).errant.get(sequence(t)))
+                .findFirst()
+                .orElse(0L);
     }
 
     // ---- process lifecycle
@@ -349,14 +424,16 @@ final class SimServer extends SimProcess {
         // MariaDB keeps the relay log until replication is started again, but an unreadable relay log is lost entirely.
         // Recovery truncates an old primary's unacknowledged transactions, and possibly a few more. It never truncates
         // what was logged before the promotion, because preparing the first local write flushed that.
-        boolean readable = (lostMillis == 0 || replicatedSinceStart) && source != null && random.nextInt(5) > 0;
+        boolean durable = group.world.config.unattended();
+        boolean readable =
+                (lostMillis == 0 || replicatedSinceStart) && source != null && (durable || random.nextInt(5) > 0);
         lostMillis = readable ? 0 : -1;
         replicatedSinceStart = false;
         if (!readable) {
             relayLog.clear();
         }
         int truncatedCount = Math.min(
-                unacknowledgedAtCrash + (unacknowledgedAtCrash > 0 ? random.nextInt(4) : 0),
+                unacknowledgedAtCrash + (unacknowledgedAtCrash > 0 && !durable ? random.nextInt(4) : 0),
                 Math.max(0, log.size() - logLengthAtPromotion));
         for (int i = 0; i < truncatedCount; i++) {
             log.remove(log.size() - 1);
@@ -364,8 +441,8 @@ final class SimServer extends SimProcess {
         for (int i = 0; i < stored.length; i++) {
             stored[i].clear();
         }
-        log.forEach(t -> stored[origin(t)].set(sequence(t)));
-        relayLog.forEach(t -> stored[origin(t)].set(sequence(t)));
+        log.forEach(this::store);
+        relayLog.forEach(this::store);
         Arrays.fill(lastLogged, 0);
         log.forEach(this::recordLogged);
         lastStored = !relayLog.isEmpty() ? relayLog.getLast() : log.isEmpty() ? 0 : log.get(log.size() - 1);
@@ -379,7 +456,7 @@ final class SimServer extends SimProcess {
     private void recoverRedis() {
         master = false;
         source = null;
-        int persistence = restoredFile ? 2 : random.nextInt(3);
+        int persistence = restoredFile || group.world.config.unattended() ? 2 : random.nextInt(3);
         restoredFile = false;
         if (persistence != 2) {
             prior = PriorPosition.NONE;
@@ -406,6 +483,19 @@ final class SimServer extends SimProcess {
         if (keptCount == 0) {
             group.world.count("restarted-empty");
         }
+    }
+
+    /** Removes the newest transactions of a stopped server's relay log, as a power loss does without {@code sync_relay_log=1}. */
+    List<Long> loseUnsyncedWrites(int count) {
+        List<Long> lost = new ArrayList<>();
+        while (lost.size() < count && !relayLog.isEmpty()) {
+            long transaction = relayLog.removeLast();
+            stored[origin(transaction)].clear(sequence(transaction));
+            visible[origin(transaction)].clear(sequence(transaction));
+            lost.add(transaction);
+        }
+        lastStored = !relayLog.isEmpty() ? relayLog.getLast() : log.isEmpty() ? 0 : log.get(log.size() - 1);
+        return lost;
     }
 
     int logLength() {
@@ -435,9 +525,7 @@ final class SimServer extends SimProcess {
     boolean includes(Position position, long transaction) {
         String text = isRedis()
                 ? Integer.toHexString(history) + ":" + (log.indexOf(transaction) + 1)
-                : isMysql()
-                        ? group.uuids[origin(transaction)] + ":" + sequence(transaction)
-                        : "0-" + format(transaction).replace(':', '-');
+                : isMysql() ? group.uuids[origin(transaction)] + ":" + sequence(transaction) : mariadbGtid(transaction);
         return position.covers(group.kind.parse(text));
     }
 
@@ -479,7 +567,7 @@ final class SimServer extends SimProcess {
     private void replaceLog(List<Long> transactions) {
         clearData();
         log.addAll(transactions);
-        log.forEach(t -> stored[origin(t)].set(sequence(t)));
+        log.forEach(this::store);
     }
 
     private int unacknowledgedAtCrash;
@@ -494,7 +582,10 @@ final class SimServer extends SimProcess {
         }
         group.world.eventQueue.log("server " + name + " exited: " + reason);
         String exitedInstance = instance();
-        unacknowledgedAtCrash = pendingCommits.size();
+        unacknowledgedAtCrash = pendingCommits.stream()
+                .mapToInt(commits -> commits.transactions().size())
+                .sum();
+        committing = false;
         clientsConnected = false;
         pendingCommits.clear();
         ackedLengths.clear();
@@ -597,7 +688,7 @@ final class SimServer extends SimProcess {
         from.log.stream()
                 .filter(t -> !isMysql() || from.visible[origin(t)].get(sequence(t)))
                 .forEach(log::add);
-        log.forEach(t -> stored[origin(t)].set(sequence(t)));
+        log.forEach(this::store);
         log.forEach(this::recordLogged);
         lastStored = log.isEmpty() ? 0 : log.get(log.size() - 1);
         unacknowledgedAtCrash = 0;
@@ -656,7 +747,8 @@ final class SimServer extends SimProcess {
             syncRedisReplica(connection, replicaAttempt);
             return;
         }
-        boolean positionKnown = isMysql() || replica.lastStored == 0 || log.contains(replica.lastStored);
+        boolean positionKnown =
+                isMysql() || replica.lastStored == 0 || log.stream().anyMatch(t -> gtid(t) == gtid(replica.lastStored));
         if (!positionKnown) {
             group.world.count("source-rejected-replica");
             replica.diverged = true;
@@ -667,7 +759,7 @@ final class SimServer extends SimProcess {
                 replica.name,
                 connection.toReplica,
                 () -> replica.deliver(replicaIncarnation, () -> replica.onAttached(connection, replicaAttempt)));
-        while (connection.sentIndex < log.size() && replica.contains(log.get(connection.sentIndex))) {
+        while (connection.sentIndex < log.size() && replica.hasGtid(log.get(connection.sentIndex))) {
             connection.sentIndex++;
         }
         dumps.add(connection);
@@ -770,7 +862,7 @@ final class SimServer extends SimProcess {
             long transaction = log.get(to.sentIndex);
             int index = ++to.sentIndex;
             // A MySQL replica also skips what has its own server ID.
-            if (isMysql() && (to.replica.contains(transaction) || origin(transaction) == to.replica.number)) {
+            if (isMysql() && (to.replica.hasGtid(transaction) || origin(transaction) == to.replica.number)) {
                 continue;
             }
             network.sendOnStream(
@@ -791,7 +883,7 @@ final class SimServer extends SimProcess {
                 throw new IllegalStateException(name + " gets transaction " + index + " after " + log.size());
             }
             log.add(transaction);
-            stored[origin(transaction)].set(sequence(transaction));
+            store(transaction);
             dumps.forEach(this::push);
             return;
         }
@@ -799,9 +891,9 @@ final class SimServer extends SimProcess {
             disconnectReceiver();
             return;
         }
-        stored[origin(transaction)].set(sequence(transaction));
+        store(transaction);
         visible[origin(transaction)].set(sequence(transaction));
-        everReceived[origin(transaction)].set(sequence(transaction));
+        everReceived.add(transaction);
         lastStored = transaction;
         relayLog.add(transaction);
         applyLater();
@@ -846,11 +938,9 @@ final class SimServer extends SimProcess {
         int sequence = Math.max(1, stored[number].length());
         group.world.eventQueue.log(name + " commits a local transaction: " + number + ":" + sequence);
         errant.set(sequence);
-        stored[number].set(sequence);
         visible[number].set(sequence);
         applied[number].set(sequence);
-        log.add(((long) number << ORIGIN_SHIFT) | sequence);
-        recordLogged(log.get(log.size() - 1));
+        append(newTransaction(sequence));
         dumps.forEach(this::push);
     }
 
@@ -882,38 +972,76 @@ final class SimServer extends SimProcess {
     }
 
     private void commitAcknowledged() {
-        while (!pendingCommits.isEmpty()) {
-            PendingCommit first = pendingCommits.peek();
+        while (!pendingCommits.isEmpty() && !committing) {
+            CommitGroup first = pendingCommits.peek();
             // A replica that has reconnected counts once, because the server tracks acks by server ID.
             long acks = ackedLengths.values().stream()
-                    .filter(length -> length > first.index())
+                    .filter(length -> length >= first.length())
                     .count();
             boolean ackedByMembers = acks >= requiredAcks;
-            if (!ackedByMembers && acks + (first.index() < externalAckedIndex ? 1 : 0) < requiredAcks) {
+            if (!ackedByMembers && acks + (first.length() <= externalAckedIndex ? 1 : 0) < requiredAcks) {
                 return;
             }
-            pendingCommits.remove();
-            committedAt = eventQueue.now();
-            visible[number].set(sequence(first.transaction()));
-            applied[number].set(sequence(first.transaction()));
-            if (clientsConnected && ackedByMembers) {
-                group.world.invariants.onAcknowledged(this, first.transaction());
-            } else if (clientsConnected) {
-                group.world.invariants.onExternalAck(this, first.transaction());
+            boolean hasClients = clientsConnected;
+            if (commitNanos == 0) {
+                commit(ackedByMembers, hasClients);
+            } else {
+                committing = true;
+                schedule(commitNanos, () -> {
+                    committing = false;
+                    commit(ackedByMembers, hasClients && clientsConnected);
+                    commitAcknowledged();
+                });
             }
         }
     }
 
-    /** For MariaDB: a client sends KILL QUERY to the session that waits for an ack, which completes the waiting commits. */
+    private void commit(boolean ackedByMembers, boolean hasClients) {
+        committedAt = eventQueue.now();
+        for (long transaction : pendingCommits.remove().transactions()) {
+            visible[number].set(sequence(transaction));
+            applied[number].set(sequence(transaction));
+            if (hasClients && ackedByMembers) {
+                group.world.invariants.onAcknowledged(this, transaction);
+            } else if (hasClients) {
+                group.world.invariants.onExternalAck(this, transaction);
+            }
+        }
+    }
+
+    /** A client sends KILL QUERY to the session that waits for an ack. MariaDB then completes that session's group. */
     void cancelCommits() {
-        if (group.kind != ReplicationProtocol.MARIADB || !isResponsive() || !writable || pendingCommits.isEmpty()) {
+        if (group.kind != ReplicationProtocol.MARIADB
+                || !isResponsive()
+                || !writable
+                || pendingCommits.isEmpty()
+                || committing) {
             return;
         }
         group.world.eventQueue.log("a client cancels a commit on " + name);
         cancelledUpTo = mariadbGtids();
-        group.world.invariants.onCancelled(this, pendingCommits.getLast().transaction());
-        pendingCommits.clear();
-        committedAt = eventQueue.now();
+        pendingCommits.peek().transactions().forEach(t -> group.world.invariants.onCancelled(this, t));
+        commit(false, false);
+        commitAcknowledged();
+    }
+
+    /** True if a reader of this server sees the write. */
+    boolean isVisible(long transaction) {
+        return contains(transaction)
+                && !relayLog.contains(transaction)
+                && pendingCommits.stream()
+                        .noneMatch(commits -> commits.transactions().contains(transaction));
+    }
+
+    /** The newest transaction that this server has written or received; 0 for none. */
+    long lastTransaction() {
+        return lastStored;
+    }
+
+    private void append(long transaction) {
+        store(transaction);
+        log.add(transaction);
+        recordLogged(transaction);
     }
 
     private void recordLogged(long transaction) {
@@ -929,14 +1057,14 @@ final class SimServer extends SimProcess {
             writeIfEnoughReplicas();
             return;
         }
-        int sequence = isMysql() ? stored[number].length() : sequence(lastStored) + 1;
-        long transaction = ((long) number << ORIGIN_SHIFT) | Math.max(1, sequence);
-        stored[number].set(sequence(transaction));
-        log.add(transaction);
-        recordLogged(transaction);
-        lastStored = transaction;
+        List<Long> transactions = new ArrayList<>();
+        for (int i = 0; i < groupSize; i++) {
+            lastStored = newTransaction(Math.max(1, isMysql() ? stored[number].length() : sequence(lastStored) + 1));
+            append(lastStored);
+            transactions.add(lastStored);
+        }
         clientsConnected = true;
-        pendingCommits.add(new PendingCommit(transaction, log.size() - 1, eventQueue.now()));
+        pendingCommits.add(new CommitGroup(transactions, log.size(), eventQueue.now()));
         dumps.forEach(this::push);
         feedExternalReplica();
         commitAcknowledged();
@@ -1003,9 +1131,8 @@ final class SimServer extends SimProcess {
         if (attached() < requiredAcks) {
             return;
         }
-        long transaction = ((long) number << ORIGIN_SHIFT) | ++written;
-        log.add(transaction);
-        stored[number].set(written);
+        long transaction = newTransaction(++written);
+        append(transaction);
         clientsConnected = true;
         dumps.forEach(this::push);
         group.world.invariants.onAcknowledged(this, transaction);
@@ -1218,7 +1345,7 @@ final class SimServer extends SimProcess {
 
     /** Changes semi-sync externally. Kind 0 toggles the replica's acks, 1 disables the wait, 2 requires one more ack. */
     void tamper(int kind) {
-        if (!isResponsive()) {
+        if (!isResponsive() || group.world.config.unattended()) {
             return;
         }
         group.world.eventQueue.log("an operator changes the settings of " + name + " (kind " + kind + ")");
@@ -1271,19 +1398,16 @@ final class SimServer extends SimProcess {
             return offset();
         }
         // MariaDB reports only the newest of the transactions that are received but not applied.
-        return isMysql()
-                ? mysqlGtids(visible)
-                : lastStored == 0
-                        ? ""
-                        : mariadbGtids() + ",0-" + format(lastStored).replace(':', '-');
+        return isMysql() ? mysqlGtids(visible) : lastStored == 0 ? "" : mariadbGtids() + "," + mariadbGtid(lastStored);
     }
 
     /** MySQL's {@code gtid_owned}. */
     private String waitingCommitsText() {
         return !isMysql() || pendingCommits.isEmpty()
                 ? ""
-                : group.uuids[number] + ":" + sequence(pendingCommits.getFirst().transaction()) + "-"
-                        + sequence(pendingCommits.getLast().transaction());
+                : group.uuids[number] + ":"
+                        + sequence(pendingCommits.getFirst().transactions().get(0)) + "-"
+                        + sequence(pendingCommits.getLast().last());
     }
 
     private String mariadbGtids() {

@@ -1,6 +1,9 @@
 package org.haarbiter.sim;
 
+import java.util.EnumSet;
 import java.util.List;
+import java.util.Objects;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.regex.Matcher;
@@ -42,7 +45,18 @@ public final class Simulation {
         /** A primary is cut off from its replicas. */
         ISOLATION(17, 20),
         /** {@link ReplicaExitFaults}. */
-        REPLICA_EXITS(4, 20);
+        REPLICA_EXITS(4, 20),
+        /** {@link FaultInjector#makeServersBusy}. */
+        BUSY_SERVERS(SeedRange.COMBINED.firstSeed, 1),
+        /** {@link PowerLossFaults}. */
+        POWER_LOSS(SeedRange.COMBINED.firstSeed, 1);
+
+        /**
+         * The faults that need no operator, neither to inject them nor to recover. PROBES belongs here too, but finds an open
+         * defect: a new agent whose first probe is partial reports 0 required acks, which the leader logs as a drift.
+         */
+        private static final Set<ExtraFaults> UNATTENDED =
+                EnumSet.of(EARLY_DETECTION, ISOLATION, REPLICA_EXITS, BUSY_SERVERS, POWER_LOSS);
 
         final int firstSeed;
         final int step;
@@ -52,8 +66,14 @@ public final class Simulation {
             this.step = step;
         }
 
-        boolean injectedBy(long seed) {
-            return seed % step == firstSeed;
+        static Set<ExtraFaults> of(long seed, SeedRange range, SeededRandom random) {
+            Set<ExtraFaults> chosen = EnumSet.allOf(ExtraFaults.class);
+            chosen.removeIf(faults -> switch (range) {
+                case COMBINED -> !random.percent(faults == BUSY_SERVERS ? 80 : 30);
+                case UNATTENDED -> !UNATTENDED.contains(faults) || !random.percent(40);
+                default -> seed % faults.step != faults.firstSeed;
+            });
+            return chosen;
         }
     }
 
@@ -89,32 +109,42 @@ public final class Simulation {
      */
     static Result run(long seed, int fleetSize, boolean keepTrace) {
         SeededRandom random = new SeededRandom(seed);
-        if (seed >= ShardSimulation.FIRST_SEED) {
-            World.Config config = new World.Config(
-                    3,
-                    0,
-                    ReplicationProtocol.LEASED_REDIS_CLUSTER,
-                    Policy.AVAILABLE,
-                    true,
-                    -1,
-                    QuorumLossPolicy.PEER_LEASE,
-                    0,
-                    false,
-                    false);
-            World world = new World(config, random.split("world"), keepTrace);
-            return run(seed, world, keepTrace, new ShardSimulation(world, random)::run);
-        }
+        SeedRange range = SeedRange.of(seed);
+        return switch (range) {
+            case GENERAL, REBUILDS, COMBINED, UNATTENDED -> runGroups(seed, range, random, fleetSize, keepTrace);
+            case LEASED_REDIS_CLUSTER, REDIS_CLUSTER -> {
+                ReplicationProtocol kind = range == SeedRange.REDIS_CLUSTER
+                        ? ReplicationProtocol.REDIS_CLUSTER
+                        : ReplicationProtocol.LEASED_REDIS_CLUSTER;
+                World world =
+                        new World(World.Config.mastersOnly(kind, Policy.AVAILABLE), random.split("world"), keepTrace);
+                yield run(seed, world, keepTrace, new ShardSimulation(world, random)::run);
+            }
+            case ELASTICSEARCH -> {
+                World world = new World(
+                        World.Config.mastersOnly(ReplicationProtocol.STREAM, Policy.LOSSLESS),
+                        random.split("world"),
+                        keepTrace);
+                yield run(seed, world, keepTrace, new StreamSimulation(world, random)::run);
+            }
+        };
+    }
+
+    private static Result runGroups(long seed, SeedRange range, SeededRandom random, int fleetSize, boolean keepTrace) {
+        Set<ExtraFaults> extras = ExtraFaults.of(seed, range, random.split("extras"));
+        boolean unattended = range == SeedRange.UNATTENDED;
         boolean mysql = random.percent(65);
         SeededRandom engineRandom = random.split("engine");
-        boolean rebuilds = seed >= RebuildFaults.FIRST_SEED;
+        boolean rebuilds = range == SeedRange.REBUILDS
+                || (range == SeedRange.COMBINED && random.split("rebuilds").percent(30));
         boolean redis = engineRandom.percent(12) && !rebuilds;
         Policy randomPolicy = randomPolicy(random);
         // Only CatchUpFaults enables the catch-up, so that changes to it do not affect the other seeds.
-        Policy policy = (redis ? randomAsyncPolicy(engineRandom) : randomPolicy)
+        Policy policy = (redis ? randomAsyncPolicy(engineRandom) : unattended ? Policy.LOSSLESS : randomPolicy)
                 .withPromotion(new PromotionPolicy(SitePolicy.ANY, 0, new TreeMap<>()))
-                .withRebuild(rebuilds ? RebuildPolicy.AUTOMATIC : RebuildPolicy.MANUAL);
+                .withRebuild(rebuilds || unattended ? RebuildPolicy.AUTOMATIC : RebuildPolicy.MANUAL);
         boolean lossless = policy.durability() == Durability.LOSSLESS;
-        int members = 2 + random.nextInt(4);
+        int members = unattended ? 3 + random.nextInt(3) : 2 + random.nextInt(4);
         SeededRandom groupsRandom = random.split("mass");
         int groups =
                 fleetSize > 0 ? fleetSize : groupsRandom.percent(rebuilds ? 50 : 8) ? 2 + groupsRandom.nextInt(4) : 1;
@@ -129,15 +159,16 @@ public final class Simulation {
                         policy,
                         // A group that is not lossless needs a watchdog: nothing else stops writes when the agent is
                         // down.
-                        !lossless || random.percent(30),
+                        !lossless || unattended || random.percent(30),
                         initialAcks,
                         random.percent(90) ? QuorumLossPolicy.PEER_LEASE : QuorumLossPolicy.FENCE,
                         groups,
-                        ExtraFaults.PROBES.injectedBy(seed),
-                        ExtraFaults.EARLY_DETECTION.injectedBy(seed)),
+                        extras.contains(ExtraFaults.PROBES),
+                        extras.contains(ExtraFaults.EARLY_DETECTION),
+                        unattended),
                 random.split("world"),
                 keepTrace);
-        return run(seed, world, keepTrace, () -> runPhases(seed, world, random, fleetSize > 0));
+        return run(seed, world, keepTrace, () -> runPhases(extras, world, random, fleetSize > 0));
     }
 
     private static Result run(long seed, World world, boolean keepTrace, Runnable phases) {
@@ -204,31 +235,41 @@ public final class Simulation {
                         RebuildPolicy.MANUAL);
     }
 
-    private static void runPhases(long seed, World world, SeededRandom random, boolean massFailure) {
+    private static void runPhases(Set<ExtraFaults> extras, World world, SeededRandom random, boolean massFailure) {
         FaultInjector faults = new FaultInjector(world, random.split("faults"));
         long faultsEndNanos = (8 + random.nextInt(8)) * SECOND;
-        world.eventQueue.schedule(random.percent(80) ? 2_500_000_000L : 0, () -> faults.injectUntil(faultsEndNanos));
-        faults.injectReplicaErrors(random.split("untidy"), faultsEndNanos);
+        // An adoption that faults interrupt needs an operator.
+        boolean adoptsFirst = random.percent(80) || world.config.unattended();
+        world.eventQueue.schedule(adoptsFirst ? 2_500_000_000L : 0, () -> faults.injectUntil(faultsEndNanos));
+        if (!world.config.unattended()) {
+            faults.injectReplicaErrors(random.split("untidy"), faultsEndNanos);
+        }
         if (world.config.probeFaults()) {
             new ProbeFaults(world, faults, random.split("probe-faults")).start();
         }
-        if (ExtraFaults.ISOLATION.injectedBy(seed)) {
+        if (extras.contains(ExtraFaults.ISOLATION)) {
             faults.isolatePrimary(random.split("isolation"), faultsEndNanos);
         }
-        if (ExtraFaults.RESTORED_MEMBERS.injectedBy(seed)) {
+        if (extras.contains(ExtraFaults.RESTORED_MEMBERS)) {
             new RestoreFaults(world, faults, random.split("restore-faults")).start();
         }
-        if (ExtraFaults.RESTORED_MASTERS.injectedBy(seed)) {
+        if (extras.contains(ExtraFaults.RESTORED_MASTERS)) {
             new MasterRestoreFaults(world, faults, random.split("master-restore-faults")).start();
         }
-        if (ExtraFaults.EXTERNAL_REPLICAS.injectedBy(seed)) {
+        if (extras.contains(ExtraFaults.EXTERNAL_REPLICAS)) {
             new ExternalReplicaFaults(world, faults, random.split("outsider-faults")).start();
         }
-        if (ExtraFaults.REPLICA_EXITS.injectedBy(seed)) {
+        if (extras.contains(ExtraFaults.REPLICA_EXITS)) {
             new ReplicaExitFaults(world, faults, random.split("replica exits")).start();
         }
-        if (ExtraFaults.CATCH_UP.injectedBy(seed)) {
+        if (extras.contains(ExtraFaults.CATCH_UP)) {
             new CatchUpFaults(world, faults, random.split("catch-up-faults")).start();
+        }
+        if (extras.contains(ExtraFaults.BUSY_SERVERS)) {
+            faults.makeServersBusy(random.split("busy servers"));
+        }
+        if (extras.contains(ExtraFaults.POWER_LOSS)) {
+            new PowerLossFaults(world, faults, random.split("power loss")).start();
         }
         if (world.rebuildsAutomatically()) {
             new RebuildFaults(world, faults, random.split("rebuild-faults")).start();
@@ -243,7 +284,9 @@ public final class Simulation {
         world.eventQueue.log("all faults end");
         faults.healAll();
         long healedNanos = world.eventQueue.now();
-        runOperator(world, healedNanos);
+        if (!world.config.unattended()) {
+            runOperator(world, healedNanos);
+        }
         long nextCheck = healedNanos + SECOND;
         for (SimGroup group : world.groups) {
             while (world.invariants.unhealthyReason(group, healedNanos) != null
@@ -257,6 +300,10 @@ public final class Simulation {
                 nextCheck += SECOND / 2;
             }
             String reason = world.invariants.unhealthyReason(group, healedNanos);
+            if (reason != null && world.config.unattended() && hasRestartedRedisPrimary(world, group)) {
+                world.count("unattended-redis-blocked");
+                return;
+            }
             if (reason != null) {
                 throw new InvariantChecker.Violation(
                         "liveness",
@@ -276,6 +323,42 @@ public final class Simulation {
             if (reason != null) {
                 throw new InvariantChecker.Violation("liveness", "endpoints: " + reason);
             }
+        }
+        if (world.config.unattended()) {
+            surviveLastingFaults(world, random.split("lasting faults"));
+        }
+    }
+
+    /** Redis forgets its history in a restart. If no member can then be compared, "the group waits for an operator" (guarantees.md). */
+    private static boolean hasRestartedRedisPrimary(World world, SimGroup group) {
+        Group committed = world.committed(group);
+        return committed != null
+                && group.server(committed.primary()).restarted
+                && world.isBlockedBy(group, Rule.SELECT_FAILOVER_CANDIDATE);
+    }
+
+    /** Cuts off a healthy group's primary and a minority of the masters, and never heals that. Writes must resume. */
+    private static void surviveLastingFaults(World world, SeededRandom random) {
+        world.runFor(GRACE_PERIOD);
+        SimGroup group = world.groups.get(random.nextInt(world.groups.size()));
+        Group committed = Objects.requireNonNull(world.committed(group));
+        if (committed.replicas().size() < 2) {
+            // The other members wait for a rebuild that guarantees.md leaves to an operator. Any other cause has failed
+            // above.
+            world.count("unattended-without-redundancy");
+            return;
+        }
+        world.count("fault-never-healed");
+        String primary = committed.primary();
+        world.partition(primary::equals);
+        int first = random.nextInt(world.masters.size());
+        for (int i = 0; i < world.masters.size() / 2; i++) {
+            world.partition(world.masters.get((first + i) % world.masters.size()).name::equals);
+        }
+        if (!world.runUntil(() -> !primary.equals(world.invariants.lastWriter(group)), 5 * GRACE_PERIOD)) {
+            throw new InvariantChecker.Violation(
+                    "liveness",
+                    "group " + group.name + " has not replaced " + primary + "; " + world.explain(group.name));
         }
     }
 

@@ -4,6 +4,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.TreeMap;
+import java.util.function.BooleanSupplier;
+import java.util.function.Predicate;
 import org.haarbiter.agent.core.PrimaryProber;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.GroupRegistration;
@@ -45,6 +47,7 @@ final class World {
      * apply
      * @param probeFaults true if agents probe through {@link SimProbe}, and responses may be late, missing or partial
      * @param earlyDetection true if replicas probe the primary's host, and agents request a shorter lease
+     * @param unattended true if no operator runs a command or changes a setting. Servers have the shipped settings
      */
     record Config(
             int masters,
@@ -56,7 +59,13 @@ final class World {
             QuorumLossPolicy onQuorumLoss,
             int groups,
             boolean probeFaults,
-            boolean earlyDetection) {}
+            boolean earlyDetection,
+            boolean unattended) {
+        /** Three masters, and no group of {@link SimServer}s: the caller adds members of this kind. */
+        static Config mastersOnly(ReplicationProtocol kind, Policy policy) {
+            return new Config(3, 0, kind, policy, true, -1, QuorumLossPolicy.PEER_LEASE, 0, false, false, false);
+        }
+    }
 
     final EventQueue eventQueue;
     final SeededRandom random;
@@ -125,7 +134,7 @@ final class World {
     }
 
     private static @Nullable SimEndpoints maybeEndpoints(World world, SeededRandom random) {
-        return random.percent(15) ? new SimEndpoints(world, random) : null;
+        return random.percent(15) && !world.config.unattended() ? new SimEndpoints(world, random) : null;
     }
 
     private void addGroup(String number) {
@@ -265,6 +274,44 @@ final class World {
         }
     }
 
+    /** Runs an action after a delay, unless all faults have ended by then. */
+    void scheduleFault(long nanos, Runnable action) {
+        eventQueue.schedule(nanos, () -> {
+            if (!healed) {
+                action.run();
+            }
+        });
+    }
+
+    /** Runs events until the condition holds; false if it does not within the timeout. */
+    boolean runUntil(BooleanSupplier condition, long timeoutNanos) {
+        long endNanos = eventQueue.now() + timeoutNanos;
+        while (!condition.getAsBoolean()) {
+            if (!eventQueue.step(endNanos)) {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    void runFor(long nanos) {
+        runUntil(() -> false, nanos);
+    }
+
+    /** Cuts the matching hosts off from all others. */
+    void partition(Predicate<String> matches) {
+        List<String> inside = sites.keySet().stream().filter(matches).toList();
+        eventQueue.log("partition: " + inside);
+        for (String host : inside) {
+            for (String other : sites.keySet()) {
+                if (!inside.contains(other)) {
+                    network.cut(host, other, true);
+                    network.cut(other, host, true);
+                }
+            }
+        }
+    }
+
     /** Restarts the server after a random delay, as a service manager would. */
     void supervise(SimServer server) {
         long delay = healed || recoveryRandom.percent(70)
@@ -296,7 +343,7 @@ final class World {
         SimMaster leader = leader();
         // A command overrides the protection against an outdated log, so after a restore the operator waits until all
         // faults have healed.
-        if (leader == null || (restores > 0 && !healed)) {
+        if (leader == null || config.unattended() || (restores > 0 && !healed)) {
             return null;
         }
         CommandOutcome outcome = leader.command(command);

@@ -35,18 +35,10 @@ final class MutantCatalog {
                 description, file, List.of(original, replacement), faults.firstSeed, faults.step, 2_000, invariant);
     }
 
-    /** A mutant that must break the given invariant in a simulated Redis Cluster. */
-    private static Mutant shardMutant(
-            String description, String invariant, String file, String original, String replacement) {
-        return new Mutant(
-                description, file, List.of(original, replacement), ShardSimulation.FIRST_SEED, 1, 500, invariant);
-    }
-
-    /** A mutant that must break the given invariant in groups with automatic rebuilds. */
-    private static Mutant rebuildMutant(
-            String description, String invariant, String file, String original, String replacement) {
-        return new Mutant(
-                description, file, List.of(original, replacement), RebuildFaults.FIRST_SEED, 1, 300, invariant);
+    /** A mutant that must break the given invariant in one of the first seeds of a range. */
+    private static Mutant mutant(
+            SeedRange range, String description, String invariant, String file, String original, String replacement) {
+        return new Mutant(description, file, List.of(original, replacement), range.firstSeed, 1, 500, invariant);
     }
 
     /** A mutant that understates what a switch loses. */
@@ -62,6 +54,27 @@ final class MutantCatalog {
     }
 
     static final List<Mutant> DEFAULTS = List.of(
+            mutant(
+                    SeedRange.ELASTICSEARCH,
+                    "an Elasticsearch cluster is selected with an old end of the stream",
+                    LOST_WRITE,
+                    master("observed/GroupSnapshot"),
+                    "Nanos.ofMillis(lastSeenMillis) > fencedSinceNanos();",
+                    "Nanos.ofMillis(lastSeenMillis) > Long.MIN_VALUE;"),
+            mutant(
+                    SeedRange.REDIS_CLUSTER,
+                    "a Redis Cluster node without leases is fenced",
+                    ShardSimulation.INTERFERENCE,
+                    agent("Reconciler"),
+                    "if (!capabilities.protocol().usesLeases()) {",
+                    "if (nowNanos < 0) {"),
+            mutant(
+                    SeedRange.UNATTENDED,
+                    "an unreachable primary is never replaced",
+                    "liveness",
+                    master("rules/PrimaryUnreachableRule"),
+                    "if (grantingPeer != null) {",
+                    "if (cause != null) {"),
             claimMutant(
                     "the promotion of a lagging replica claims no loss",
                     "DataLoss.bounded(policy.maxLagMillis()) : DataLoss.UNKNOWN",
@@ -74,37 +87,43 @@ final class MutantCatalog {
                     master("GroupTracker"),
                     "arrivedNanos - shortenedNanos",
                     "arrivedNanos - 3 * shortenedNanos"),
-            rebuildMutant(
+            mutant(
+                    SeedRange.REBUILDS,
                     "a member is rebuilt automatically after a failover without a lossless proof",
                     InvariantChecker.WRITE_ERASED,
                     master("state/SwitchEntries"),
                     "leftBehind, leavesNoOnlyCopy(current))",
                     "leftBehind, true)"),
-            rebuildMutant(
+            mutant(
+                    SeedRange.REBUILDS,
                     "a stopped rebuild releases its slot while its agent transfers data",
                     InvariantChecker.REBUILDS_LIMITED,
                     master("rules/RebuildRules"),
                     "&& !lastReport.data().isTransferring()",
                     ""),
-            rebuildMutant(
+            mutant(
+                    SeedRange.REBUILDS,
                     "a member whose rebuild was interrupted is never rebuilt again",
                     "liveness",
                     master("rules/RebuildRules"),
                     "case REBUILD_INTERRUPTED, TRUNCATION_UNVERIFIED -> true;",
                     "case REBUILD_INTERRUPTED, TRUNCATION_UNVERIFIED -> false;"),
-            shardMutant(
+            mutant(
+                    SeedRange.LEASED_REDIS_CLUSTER,
                     "a Redis Cluster replica is elected before the old primary is fenced",
                     SPLIT_BRAIN,
                     master("rules/LeasedShardRules"),
                     "|| OldPrimaryFenceCheck.fenceProof(snapshot) != null",
                     "|| true"),
-            shardMutant(
+            mutant(
+                    SeedRange.LEASED_REDIS_CLUSTER,
                     "a Redis Cluster primary keeps its lease while it is replaced",
                     SPLIT_BRAIN,
                     master("rules/GoalPlanner"),
                     "return group.phase().isSelectingCandidate()",
                     "return group.phase() instanceof Phase.Sealing || group.phase() instanceof Phase.Draining"),
-            shardMutant(
+            mutant(
+                    SeedRange.LEASED_REDIS_CLUSTER,
                     "a Redis Cluster candidate is replaced although it may have won",
                     ShardSimulation.STALE_CLAIM,
                     master("rules/LeasedShardRules"),
@@ -115,7 +134,7 @@ final class MutantCatalog {
             mutant(
                     ExtraFaults.CATCH_UP,
                     "a preferred replica is promoted without the transactions of a donor that failed",
-                    LOST_WRITE,
+                    InvariantChecker.UNDER_REPLICATED,
                     master("rules/FailoverCatchUp"),
                     ".filter(replica -> hasPosition(snapshot, replica, catchUp))",
                     ""),
@@ -164,14 +183,14 @@ final class MutantCatalog {
             mutant(
                     ExtraFaults.RESTORED_MEMBERS,
                     "a restarted primary is trusted without its replicas, though it was restored from a snapshot",
-                    LOST_WRITE,
+                    InvariantChecker.UNDER_REPLICATED,
                     master("rules/LosslessProof"),
                     "needsReplicasProof(snapshot.adopted(), primary) || RestoreCheck.awaitsComparison(snapshot, primary);",
                     "!snapshot.adopted().isLosslessByAcks() && RestoreCheck.awaitsComparison(snapshot, primary);"),
             mutant(
                     ExtraFaults.RESTORED_MEMBERS,
                     "a restarted master counts a restored replica in the lossless proof",
-                    LOST_WRITE,
+                    InvariantChecker.UNDER_REPLICATED,
                     master("rules/LosslessProof"),
                     "&& !RestoreCheck.mayBeRestored(snapshot, r, sealed)",
                     ""),

@@ -3,28 +3,25 @@ package org.haarbiter.sim;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 
 /** Runs the simulator with random faults. A failure prints the seed and the command that reproduces it. */
 class SeedsTest {
     /** The profile {@code thorough}, which the full test tier uses, asks for 2,000. */
     private static final int SEEDS = Integer.getInteger("seeds", 200);
 
-    @Test
-    void everySeedKeepsInvariantsAndMakesProgress() throws InterruptedException {
-        assertThat(SimulatorMain.runSeeds(1, 1, SEEDS, 0, System.out))
-                .as("all %s seeds pass", SEEDS)
-                .isTrue();
-    }
-
-    @Test
-    void redisClusterWithLeasesKeepsInvariantsAndTakesOver() throws InterruptedException {
-        assertThat(SimulatorMain.runSeeds(ShardSimulation.FIRST_SEED, 1, SEEDS / 10, 0, System.out))
-                .isTrue();
-    }
-
-    @Test
-    void automaticRebuildsKeepInvariantsAndRestoreRedundancy() throws InterruptedException {
-        assertThat(SimulatorMain.runSeeds(RebuildFaults.FIRST_SEED, 1, SEEDS / 10, 0, System.out))
+    @ParameterizedTest
+    @EnumSource(SeedRange.class)
+    void everySeedKeepsInvariantsAndMakesProgress(SeedRange range) throws InterruptedException {
+        int seeds = switch (range) {
+            case GENERAL -> SEEDS;
+            case REBUILDS, LEASED_REDIS_CLUSTER -> SEEDS / 10;
+            case COMBINED, UNATTENDED, ELASTICSEARCH -> SEEDS / 20;
+            case REDIS_CLUSTER -> SEEDS / 50;
+        };
+        assertThat(SimulatorMain.runSeeds(range.firstSeed, 1, seeds, 0, System.out))
+                .as("all %s seeds pass", seeds)
                 .isTrue();
     }
 

@@ -81,6 +81,7 @@ class WithoutMastersTest {
                         onQuorumLoss,
                         1,
                         false,
+                        false,
                         false),
                 new SeededRandom(seed).split("world"),
                 false);

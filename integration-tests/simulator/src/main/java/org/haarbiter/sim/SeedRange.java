@@ -1,0 +1,33 @@
+package org.haarbiter.sim;
+
+/** What a seed simulates. Each kind has its own range, so that a new kind changes no existing run. */
+enum SeedRange {
+    /** One group or a few, random faults, and at most two kinds of {@link Simulation.ExtraFaults}. */
+    GENERAL(1),
+    /** The same with automatic rebuilds and {@link RebuildFaults}. */
+    REBUILDS(500_000_001),
+    /** Any combination of all kinds of faults, on busy servers. */
+    COMBINED(600_000_001),
+    /** No operator: the group must recover on its own, and then survive faults that never heal. */
+    UNATTENDED(700_000_001),
+    /** {@link ShardSimulation} with leases. */
+    LEASED_REDIS_CLUSTER(1_000_000_001),
+    /** {@link ShardSimulation} without leases. */
+    REDIS_CLUSTER(1_100_000_001),
+    /** {@link StreamSimulation}. */
+    ELASTICSEARCH(1_200_000_001);
+
+    final int firstSeed;
+
+    SeedRange(int firstSeed) {
+        this.firstSeed = firstSeed;
+    }
+
+    static SeedRange of(long seed) {
+        SeedRange found = GENERAL;
+        for (SeedRange range : values()) {
+            found = seed >= range.firstSeed ? range : found;
+        }
+        return found;
+    }
+}

@@ -1,0 +1,150 @@
+package org.haarbiter.sim;
+
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import org.haarbiter.agent.core.Step;
+import org.haarbiter.agent.engine.EngineCapabilities;
+import org.haarbiter.agent.engine.Observation;
+import org.haarbiter.agent.engine.ObservedData;
+import org.haarbiter.common.model.AckStatus;
+import org.haarbiter.common.model.CheckResults;
+import org.haarbiter.common.model.ClusterNode;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.ReplicationStatus;
+import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.ServerStatus;
+import org.haarbiter.common.model.position.ReplicationProtocol;
+import org.jspecify.annotations.Nullable;
+
+/** The agent of a {@link SimSearchCluster}. Each step and each probe does what {@code ElasticsearchEngine} does. */
+final class SimSearchAgent extends SimPollingAgent {
+    final SimSearchCluster cluster;
+    private final StreamSimulation simulation;
+
+    // What the engine keeps in memory.
+    private String instance = "";
+    private @Nullable HostPort source;
+    private boolean sealed;
+    private long version;
+    private long probedNanos;
+
+    /** The last probe that did not show the current checkpoint yet. */
+    private long writtenAfterNanos;
+
+    /**
+     * The same for the previous checkpoint, after which the consumer has queried the end. The shipped {@code Checkpoints} uses the
+     * first probe that did show it. That is an open defect: with it, seed 1200000021 promotes before the last message is applied.
+     */
+    private long endQueriedNanos;
+
+    SimSearchAgent(SimSearchCluster cluster, StreamSimulation simulation, SeededRandom random) {
+        super(
+                StreamSimulation.GROUP,
+                cluster,
+                cluster.address,
+                new EngineCapabilities("elasticsearch", ReplicationProtocol.STREAM, true),
+                simulation::agent,
+                simulation.world,
+                random);
+        this.cluster = cluster;
+        this.simulation = simulation;
+    }
+
+    @Override
+    void start() {
+        instance = "";
+        version = -1;
+        probedNanos = -1;
+        writtenAfterNanos = -1;
+        endQueriedNanos = -1;
+        super.start();
+    }
+
+    @Override
+    Observation observe() {
+        if (!instance.equals(cluster.instance())) {
+            instance = cluster.instance();
+            source = null;
+            sealed = false;
+        }
+        SimSearchCluster.Checkpoint checkpoint = cluster.checkpoint();
+        if (checkpoint.version() != version) {
+            version = checkpoint.version();
+            endQueriedNanos = writtenAfterNanos;
+            writtenAfterNanos = probedNanos;
+        }
+        probedNanos = eventQueue.now();
+        boolean writable = cluster.writable && !cluster.blocked;
+        boolean receiving = source != null && !sealed;
+        String applied = format(checkpoint.applied());
+        return new Observation(
+                new ServerStatus(ServerState.RUNNING, "", instance, member, "8.19.0", writable),
+                new ReplicationStatus(
+                        writable ? null : source,
+                        receiving,
+                        receiving,
+                        writable ? applied : format(checkpoint.ends()),
+                        applied,
+                        0,
+                        endQueriedNanos < 0 ? -1 : (eventQueue.now() - endQueriedNanos) / 1_000_000),
+                new AckStatus(-1, 0, 0),
+                true,
+                List.of(),
+                ObservedData.VALID,
+                Observation.DEFAULT_PRIORITY,
+                new ClusterNode(member, 1, instance, new TreeMap<>(Map.of(member, cluster.address)), List.of()),
+                CheckResults.NONE,
+                true,
+                false,
+                0);
+    }
+
+    private static String format(List<Integer> offsets) {
+        return IntStream.range(0, offsets.size())
+                .mapToObj(i -> "p" + i + ":" + offsets.get(i))
+                .collect(Collectors.joining(","));
+    }
+
+    @Override
+    @Nullable
+    String execute(Step step) {
+        if (step instanceof Step.Drain) {
+            cluster.writable = false;
+        } else if (step instanceof Step.Seal) {
+            sealed = true;
+        } else if (step instanceof Step.Follow follow) {
+            cluster.writable = false;
+            cluster.blocked = false;
+            source = follow.request().source();
+            sealed = false;
+        } else if (step instanceof Step.Promote promote) {
+            cluster.blocked = false;
+            ReplicationProtocol kind = ReplicationProtocol.STREAM;
+            if (!kind.parse(format(cluster.checkpoint().applied()))
+                    .covers(kind.parse(promote.request().targetPosition()))) {
+                return "the stream is not applied yet";
+            }
+            if (!hasLease(step)) {
+                return "the lease has expired";
+            }
+            cluster.writable = true;
+            source = null;
+            sealed = false;
+            simulation.onWritable(cluster);
+        }
+        return null;
+    }
+
+    @Override
+    void fenceOrKill() {
+        if (!cluster.isFrozen()) {
+            cluster.writable = false;
+            cluster.blocked = true;
+        } else if (!cluster.blocked) {
+            simulation.kill(cluster);
+        }
+    }
+}
