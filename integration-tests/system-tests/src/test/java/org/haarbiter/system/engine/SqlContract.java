@@ -102,6 +102,30 @@ abstract class SqlContract extends EngineContract<SqlServer> {
             String startCommand,
             ReplicationTls replication,
             @Nullable TlsSettings agentTls) {
+        return settings(server, workDir, password, startCommand, replication, agentTls, externalChannel, manageEvents);
+    }
+
+    static MysqlSettings defaultSettings(SqlServer server, Path workDir) {
+        return settings(
+                server,
+                workDir,
+                TestAccount.AGENT.password(),
+                server.startCommand(),
+                ReplicationTls.NONE,
+                null,
+                null,
+                false);
+    }
+
+    private static MysqlSettings settings(
+            SqlServer server,
+            Path workDir,
+            String password,
+            String startCommand,
+            ReplicationTls replication,
+            @Nullable TlsSettings agentTls,
+            @Nullable ExternalChannelSettings externalChannel,
+            boolean manageEvents) {
         return new MysqlSettings(
                 server.socket(),
                 server.address(),
@@ -161,7 +185,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         return new JdbcClientFactory();
     }
 
-    private static final class JdbcClientFactory implements ClientFactory<SqlServer> {
+    static final class JdbcClientFactory implements ClientFactory<SqlServer> {
         @Override
         public Client connect(SqlServer server) throws ClientException {
             try {
