@@ -378,6 +378,13 @@ final class InvariantChecker {
                         >= group.requiredAcks();
     }
 
+    private boolean isOnUncountedMember(Group group, long write) {
+        return simGroup(group).servers.stream()
+                .filter(server -> !server.name.equals(group.primary()) && server.hasReceived(write))
+                .anyMatch(server -> group.replicas().stream()
+                        .noneMatch(replica -> replica.name().equals(server.name)));
+    }
+
     private SimGroup simGroup(Group group) {
         return world.groups.stream()
                 .filter(candidate -> candidate.name.equals(group.name()))
@@ -854,7 +861,13 @@ final class InvariantChecker {
             history.ledger.add(transaction, null);
             history.replicatedWrite = transaction;
             history.replicatedEpoch = epoch;
-            if (committed != null) {
+            if (committed != null
+                    && !isReplicated(committed, transaction)
+                    && isOnUncountedMember(committed, transaction)) {
+                // Such a member is a semi-sync client outside the group. Invariant 3 still covers the write.
+                world.count("acked-by-uncounted-member");
+                history.replicatedWrite = 0;
+            } else if (committed != null) {
                 checkReplicated(history, null, committed, () -> "its acknowledgement by " + server.name);
             }
             if (server.semiSyncTampered) {
