@@ -1,5 +1,8 @@
 package org.haarbiter.sim;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -9,6 +12,7 @@ import org.haarbiter.agent.core.Step;
 import org.haarbiter.agent.engine.EngineCapabilities;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.ObservedData;
+import org.haarbiter.agent.engine.elasticsearch.Checkpoints;
 import org.haarbiter.common.model.AckStatus;
 import org.haarbiter.common.model.CheckResults;
 import org.haarbiter.common.model.ClusterNode;
@@ -19,7 +23,7 @@ import org.haarbiter.common.model.ServerStatus;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.jspecify.annotations.Nullable;
 
-/** The agent of a {@link SimSearchCluster}. Each step and each probe does what {@code ElasticsearchEngine} does. */
+/** The agent of a {@link SimSearchCluster}. It imitates {@code ElasticsearchEngine}, and shares its {@link Checkpoints}. */
 final class SimSearchAgent extends SimPollingAgent {
     final SimSearchCluster cluster;
     private final StreamSimulation simulation;
@@ -28,17 +32,7 @@ final class SimSearchAgent extends SimPollingAgent {
     private String instance = "";
     private @Nullable HostPort source;
     private boolean sealed;
-    private long version;
-    private long probedNanos;
-
-    /** The last probe that did not show the current checkpoint yet. */
-    private long writtenAfterNanos;
-
-    /**
-     * The same for the previous checkpoint, after which the consumer has queried the end. The shipped {@code Checkpoints} uses the
-     * first probe that did show it. That is an open defect: with it, seed 1200000021 promotes before the last message is applied.
-     */
-    private long endQueriedNanos;
+    private Checkpoints checkpoints = new Checkpoints();
 
     SimSearchAgent(SimSearchCluster cluster, StreamSimulation simulation, SeededRandom random) {
         super(
@@ -56,10 +50,7 @@ final class SimSearchAgent extends SimPollingAgent {
     @Override
     void start() {
         instance = "";
-        version = -1;
-        probedNanos = -1;
-        writtenAfterNanos = -1;
-        endQueriedNanos = -1;
+        checkpoints = new Checkpoints();
         super.start();
     }
 
@@ -70,26 +61,20 @@ final class SimSearchAgent extends SimPollingAgent {
             source = null;
             sealed = false;
         }
-        SimSearchCluster.Checkpoint checkpoint = cluster.checkpoint();
-        if (checkpoint.version() != version) {
-            version = checkpoint.version();
-            endQueriedNanos = writtenAfterNanos;
-            writtenAfterNanos = probedNanos;
-        }
-        probedNanos = eventQueue.now();
+        checkpoints.update(documents(cluster.checkpoint()), eventQueue.now(), eventQueue.now());
         boolean writable = cluster.writable && !cluster.blocked;
         boolean receiving = source != null && !sealed;
-        String applied = format(checkpoint.applied());
+        String applied = checkpoints.applied();
         return new Observation(
                 new ServerStatus(ServerState.RUNNING, "", instance, member, "8.19.0", writable),
                 new ReplicationStatus(
                         writable ? null : source,
                         receiving,
                         receiving,
-                        writable ? applied : format(checkpoint.ends()),
+                        writable ? applied : checkpoints.ends(),
                         applied,
                         0,
-                        endQueriedNanos < 0 ? -1 : (eventQueue.now() - endQueriedNanos) / 1_000_000),
+                        checkpoints.endAgeMillis(eventQueue.now())),
                 new AckStatus(-1, 0, 0),
                 true,
                 List.of(),
@@ -100,6 +85,20 @@ final class SimSearchAgent extends SimPollingAgent {
                 true,
                 false,
                 0);
+    }
+
+    private static JsonNode documents(SimSearchCluster.Checkpoint checkpoint) {
+        ArrayNode docs = JsonNodeFactory.instance.arrayNode();
+        for (int i = 0; i < checkpoint.applied().size(); i++) {
+            docs.addObject()
+                    .put("_id", "p" + i)
+                    .put("found", true)
+                    .put("_seq_no", checkpoint.version())
+                    .putObject("_source")
+                    .put("position", checkpoint.applied().get(i))
+                    .put("end", checkpoint.ends().get(i));
+        }
+        return docs;
     }
 
     private static String format(List<Integer> offsets) {

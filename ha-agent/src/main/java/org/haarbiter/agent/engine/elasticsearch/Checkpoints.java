@@ -10,18 +10,28 @@ import java.util.stream.Collectors;
  * partition, in which {@code position} is the latest applied message and {@code end} the latest message as of the
  * consumer's last query. Not thread-safe.
  */
-final class Checkpoints {
+public final class Checkpoints {
     private static final int MAX_SAMPLES = 64;
+    private static final long UNKNOWN = Long.MIN_VALUE;
 
     /**
      * The checkpoint of one partition.
      *
      * @param version the document's version, which changes with each write by the consumer
      * @param changedNanos when this version was first seen
-     * @param requestedNanos when the previous version was first seen. {@code end} covers all messages up to that time,
-     *     since the consumer queried the end after writing that version
+     * @param currentNanos the start of the last request that showed this version, so the next one was written later
+     * @param writtenNanos this version was written after this time; {@link #UNKNOWN} if no earlier one was seen
+     * @param queriedNanos {@code end} covers all messages up to this time. It is the previous version's
+     *     {@code writtenNanos}, since the consumer queries the end after each write
      */
-    private record Partition(long position, long end, String version, long changedNanos, long requestedNanos) {}
+    private record Partition(
+            long position,
+            long end,
+            String version,
+            long changedNanos,
+            long currentNanos,
+            long writtenNanos,
+            long queriedNanos) {}
 
     private record Sample(TreeMap<String, Long> ends, long nanos) {}
 
@@ -44,8 +54,12 @@ final class Checkpoints {
         return "{\"ids\":[" + ids + "]}";
     }
 
-    /** Processes the checkpoint documents returned by {@code _mget}. */
-    void update(JsonNode docs, long nowNanos) {
+    /**
+     * Processes the checkpoint documents returned by {@code _mget}.
+     *
+     * @param requestedNanos a time before the request was sent
+     */
+    public void update(JsonNode docs, long requestedNanos, long nowNanos) {
         for (JsonNode doc : docs) {
             String name = doc.path("_id").asText();
             if (!doc.path("found").asBoolean()) {
@@ -59,11 +73,23 @@ final class Checkpoints {
             long end = Math.max(position, source.path("end").asLong(0));
             Partition before = partitions.get(name);
             // A checkpoint that moved backwards was restored from a snapshot, so its end is not recent.
+            Partition next;
             if (before == null || position < before.position() || end < before.end()) {
-                partitions.put(name, new Partition(position, end, version, nowNanos, Long.MIN_VALUE));
-            } else if (!before.version().equals(version)) {
-                partitions.put(name, new Partition(position, end, version, nowNanos, before.changedNanos()));
+                next = new Partition(position, end, version, nowNanos, requestedNanos, UNKNOWN, UNKNOWN);
+            } else if (before.version().equals(version)) {
+                next = new Partition(
+                        position,
+                        end,
+                        version,
+                        before.changedNanos(),
+                        requestedNanos,
+                        before.writtenNanos(),
+                        before.queriedNanos());
+            } else {
+                next = new Partition(
+                        position, end, version, nowNanos, requestedNanos, before.currentNanos(), before.writtenNanos());
             }
+            partitions.put(name, next);
         }
         TreeMap<String, Long> ends = new TreeMap<>();
         partitions.forEach((name, partition) -> ends.put(name, partition.end()));
@@ -76,14 +102,14 @@ final class Checkpoints {
     }
 
     /** The applied position of each partition. */
-    String applied() {
+    public String applied() {
         return partitions.entrySet().stream()
                 .map(e -> e.getKey() + ":" + e.getValue().position())
                 .collect(Collectors.joining(","));
     }
 
     /** The stream's end in each partition, as the consumer last reported it. */
-    String ends() {
+    public String ends() {
         return partitions.entrySet().stream()
                 .map(e -> e.getKey() + ":" + e.getValue().end())
                 .collect(Collectors.joining(","));
@@ -116,12 +142,12 @@ final class Checkpoints {
     }
 
     /** The time since the consumer is known to have queried the end of every partition, in ms; -1 if unknown. */
-    long endAgeMillis(long nowNanos) {
+    public long endAgeMillis(long nowNanos) {
         long oldest = Long.MAX_VALUE;
         for (Partition partition : partitions.values()) {
-            oldest = Math.min(oldest, partition.requestedNanos());
+            oldest = Math.min(oldest, partition.queriedNanos());
         }
-        return oldest == Long.MAX_VALUE || oldest == Long.MIN_VALUE ? -1 : (nowNanos - oldest) / 1_000_000;
+        return oldest == Long.MAX_VALUE || oldest == UNKNOWN ? -1 : (nowNanos - oldest) / 1_000_000;
     }
 
     /** The time since the consumer wrote the oldest of the partitions' checkpoints, in ms; -1 if it never wrote one. */

@@ -459,6 +459,7 @@ final class ElasticsearchOperations {
         Checkpoints checkpoints = new Checkpoints();
         String ids = housekeeper.partitions();
         if (!ids.isEmpty()) {
+            long requestedNanos = System.nanoTime();
             checkpoints.update(
                     client.request(
                                     settings.address(),
@@ -467,6 +468,7 @@ final class ElasticsearchOperations {
                                     Checkpoints.requestBody(ids),
                                     Math.max(deadline, System.nanoTime() + MIN_TIMEOUT_NANOS))
                             .path("docs"),
+                    requestedNanos,
                     System.nanoTime());
         }
         return checkpoints.applied();

@@ -76,6 +76,7 @@ final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodePro
 
     // Confined to the probe thread.
     private @Nullable CompletableFuture<Responses> outstanding;
+    private long sentNanos;
 
     private long masterlessSinceNanos;
 
@@ -163,6 +164,7 @@ final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodePro
 
     @Override
     public void send() {
+        sentNanos = System.nanoTime();
         outstanding = sendRequests();
     }
 
@@ -312,7 +314,7 @@ final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodePro
             return observation(node, clusterState, ServerState.RUNNING, "", false, housekeeper.problems());
         }
         if (responses.checkpoints() != null) {
-            checkpoints.update(responses.checkpoints().path("docs"), nanos);
+            checkpoints.update(responses.checkpoints().path("docs"), sentNanos, nanos);
         }
         TreeSet<String> writableAliases = ElasticsearchClusterState.writableAliases(aliasResponse);
         writableAliases.retainAll(settings.aliases());

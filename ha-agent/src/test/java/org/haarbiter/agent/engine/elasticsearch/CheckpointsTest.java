@@ -18,19 +18,30 @@ class CheckpointsTest {
                 .putObject("_source")
                 .put("position", position)
                 .put("end", position);
-        checkpoints.update(docs, millis * 1_000_000);
+        checkpoints.update(docs, millis * 1_000_000, (millis + 5) * 1_000_000);
+    }
+
+    @Test
+    void endIsAsOldAsLastProbeBeforePreviousCheckpoint() {
+        update(7, 90, 0);
+        update(7, 90, 100);
+        // The consumer may have written version 8, and queried the end for version 9, right after that probe.
+        update(8, 100, 200);
+        assertThat(checkpoints.endAgeMillis(200_000_000)).isEqualTo(-1);
+        update(9, 110, 300);
+        assertThat(checkpoints.endAgeMillis(300_000_000)).isEqualTo(200);
     }
 
     @Test
     void restoredCheckpointDoesNotProveStreamEnd() {
-        update(8, 100, 0);
-        update(9, 110, 100);
-        assertThat(checkpoints.endAgeMillis(100_000_000)).isEqualTo(100);
-
-        update(3, 40, 200);
-        assertThat(checkpoints.endAgeMillis(200_000_000)).isEqualTo(-1);
-
-        update(4, 50, 300);
-        assertThat(checkpoints.endAgeMillis(300_000_000)).isEqualTo(100);
+        update(7, 90, 0);
+        update(8, 100, 100);
+        update(9, 110, 200);
+        update(3, 40, 300);
+        assertThat(checkpoints.endAgeMillis(300_000_000)).isEqualTo(-1);
+        update(4, 50, 400);
+        assertThat(checkpoints.endAgeMillis(400_000_000)).isEqualTo(-1);
+        update(5, 60, 500);
+        assertThat(checkpoints.endAgeMillis(500_000_000)).isEqualTo(200);
     }
 }
