@@ -45,7 +45,7 @@ final class AckTracker {
      * were not required.
      */
     boolean hasUnreportedShortfall(Observation server, Goal goal) {
-        if (!server.writable() || server.requiredAcks() >= goal.requiredAcks()) {
+        if (!server.writable() || !server.ackStatus().requiresFewerThan(goal.requiredAcks())) {
             shortfallSequence = 0;
             return false;
         }

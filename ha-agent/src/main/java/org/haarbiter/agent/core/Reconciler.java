@@ -469,7 +469,10 @@ final class Reconciler {
             return null;
         }
         if (!writable) {
-            if (server.writable() && primary.position().isEmpty() && server.requiredAcks() == goal.requiredAcks()) {
+            // The first full response corrects an unknown number. A promotion would overwrite a drift before the log
+            // has it.
+            boolean keepsAcks = server.requiredAcks() < 0 || server.requiredAcks() == goal.requiredAcks();
+            if (server.writable() && primary.position().isEmpty() && keepsAcks) {
                 // A new agent on a writable primary, or the same primary in a new epoch: no promotion is needed.
                 onWritesEnabled(goal.epoch(), goal.requiredAcks(), nowNanos);
                 state = state.afterPromotionFinished(goal.epoch());

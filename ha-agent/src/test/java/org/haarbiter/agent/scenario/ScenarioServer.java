@@ -85,7 +85,8 @@ final class ScenarioServer {
             case "max-loss" ->
                 lostMillis = value.equals("unknown") ? -1 : line.number(value, "a time in ms, or unknown");
             case "drops-unapplied" -> dropsUnappliedOnRestart = line.yesOrNo(value, setting);
-            case "required-acks" -> requiredAcks = line.number(value, "a count");
+            case "required-acks" ->
+                requiredAcks = value.equals("unknown") ? -1 : line.number(value, "a count, or unknown");
             default -> throw line.error("unknown setting '" + setting + "' (known: " + SETTINGS + ")");
         }
     }

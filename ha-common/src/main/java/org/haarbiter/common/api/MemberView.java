@@ -79,7 +79,7 @@ public record MemberView(
      * @param leaseRemainingMillis an upper bound on the remaining time of the member's lease; 0 if it has none or the
      *     lease has expired, null if the responding master is not the leader
      * @param syncReplicas the number of replicas that currently acknowledge the member's commits; null if unknown
-     * @param requiredAcks the number of acks that the member's commits wait for
+     * @param requiredAcks the number of acks that the member's commits wait for; null if unknown
      */
     public record Writes(
             boolean writable,
@@ -88,7 +88,7 @@ public record MemberView(
             long writableEpoch,
             @Nullable Long leaseRemainingMillis,
             @Nullable Integer syncReplicas,
-            int requiredAcks) {}
+            @Nullable Integer requiredAcks) {}
 
     /**
      * The member's virtual IP addresses.

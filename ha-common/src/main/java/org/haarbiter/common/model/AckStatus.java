@@ -4,7 +4,8 @@ package org.haarbiter.common.model;
  * The acks that a server's commits wait for.
  *
  * @param syncReplicas the number of replicas that currently acknowledge commits; -1 if the engine has no sync replicas
- * @param requiredAcks the number of acks that a commit waits for without a timeout; 0 if it does not wait
+ * @param requiredAcks the number of acks that a commit waits for without a timeout; 0 if it does not wait, -1 if
+ *     the server responds, but has not shown its settings to this agent yet
  * @param waitingMillis how long commits have waited for acks without any completing, in ms; 0 if none is waiting, -1 if
  *     unknown
  * @param waitingCommits the server's own commits that have begun but are not in its position yet, as a GTID set. Replicas
@@ -27,6 +28,16 @@ public record AckStatus(
     /** Creates a value whose connections are unknown. */
     public AckStatus(int syncReplicas, int requiredAcks, long waitingMillis) {
         this(syncReplicas, requiredAcks, waitingMillis, "", "", ReplicaConnections.UNKNOWN);
+    }
+
+    /** True if commits are known to wait for fewer acks than this. */
+    public boolean requiresFewerThan(int acks) {
+        return requiredAcks >= 0 && requiredAcks < acks;
+    }
+
+    /** True if fewer replicas are known to be connected than a commit waits for. */
+    public boolean hasTooFewSyncReplicas() {
+        return syncReplicas >= 0 && syncReplicas < requiredAcks;
     }
 
     /** A copy with these waiting commits. */

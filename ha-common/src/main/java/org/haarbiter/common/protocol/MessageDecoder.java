@@ -195,7 +195,7 @@ public final class MessageDecoder {
                         nonNegative("report.writable_epoch", message.getWritableEpoch())),
                 new AckStatus(
                         (int) nonNegativeOrUnknown("report.sync_replicas", message.getSyncReplicas()),
-                        (int) nonNegative("report.required_acks", message.getRequiredAcks()),
+                        (int) nonNegativeOrUnknown("report.required_acks", message.getRequiredAcks()),
                         nonNegativeOrUnknown("report.waiting_millis", message.getWaitingMillis()),
                         gtidSet("report.waiting_commits", kind, message.getWaitingCommits()),
                         gtidSet("report.cancelled_up_to", kind, message.getCancelledUpTo()),

@@ -69,7 +69,7 @@ final class MemberViewBuilder {
                         report.writableEpoch(),
                         observed.leaseRemainingMillis(member),
                         report.syncReplicas() < 0 ? null : report.syncReplicas(),
-                        report.requiredAcks()),
+                        report.requiredAcks() < 0 ? null : report.requiredAcks()),
                 new MemberView.Replication(
                         source(report),
                         report.receiving(),

@@ -298,7 +298,8 @@ final class ScenarioAgent {
             case "connections" ->
                 connections =
                         Stream.of(value.split(",", -1)).map(this::connection).toList();
-            case "required-acks" -> requiredAcks = line.number(value, "a count");
+            case "required-acks" ->
+                requiredAcks = value.equals("unknown") ? -1 : line.number(value, "a count, or unknown");
             case "commit-wait" -> waitingMillis = line.millis(value, "a commit wait");
             case "waiting" -> waitingCommits = value.equals("none") ? "" : value;
             case "cancelled" -> cancelledUpTo = value.equals("none") ? "" : value;

@@ -242,7 +242,7 @@ final class SimProbe implements ServerProbe<WatchedProcess> {
         return new Observation(
                 response.server(),
                 new ReplicationStatus(null, false, false, response.applied(), response.applied(), -1, -1),
-                new AckStatus(-1, 0, -1),
+                new AckStatus(-1, -1, -1),
                 false,
                 response.problems());
     }

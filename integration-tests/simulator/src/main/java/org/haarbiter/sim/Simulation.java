@@ -51,12 +51,9 @@ public final class Simulation {
         /** {@link PowerLossFaults}. */
         POWER_LOSS(SeedRange.COMBINED.firstSeed, 1);
 
-        /**
-         * The faults that need no operator, neither to inject them nor to recover. PROBES belongs here too, but finds an open
-         * defect: a new agent whose first probe is partial reports 0 required acks, which the leader logs as a drift.
-         */
+        /** The faults that need no operator, neither to inject them nor to recover. */
         private static final Set<ExtraFaults> UNATTENDED =
-                EnumSet.of(EARLY_DETECTION, ISOLATION, REPLICA_EXITS, BUSY_SERVERS, POWER_LOSS);
+                EnumSet.of(PROBES, EARLY_DETECTION, ISOLATION, REPLICA_EXITS, BUSY_SERVERS, POWER_LOSS);
 
         final int firstSeed;
         final int step;

@@ -62,6 +62,20 @@ final class MutantCatalog {
                     "Nanos.ofMillis(lastSeenMillis) > fencedSinceNanos();",
                     "Nanos.ofMillis(lastSeenMillis) > Long.MIN_VALUE;"),
             mutant(
+                    SeedRange.ELASTICSEARCH,
+                    "the end of the stream is dated from the first probe that saw the previous checkpoint",
+                    LOST_WRITE,
+                    engine("elasticsearch/Checkpoints"),
+                    "before.currentNanos(), before.writtenNanos());",
+                    "before.currentNanos(), before.changedNanos());"),
+            mutant(
+                    SeedRange.UNATTENDED,
+                    "unknown required acks count as a drift",
+                    "liveness",
+                    master("observed/ReceivedReport"),
+                    "report.ackStatus().requiresFewerThan(group.requiredAcks());",
+                    "report.ackStatus().requiresFewerThan(group.requiredAcks()) || report.requiredAcks() < 0;"),
+            mutant(
                     SeedRange.REDIS_CLUSTER,
                     "a Redis Cluster node without leases is fenced",
                     ShardSimulation.INTERFERENCE,

@@ -318,7 +318,7 @@ final class SqlObserver implements AutoCloseable {
                         lastSeenMillis),
                 new AckStatus(
                         status == null ? -1 : status.semiSync().syncReplicas(),
-                        status == null ? 0 : status.semiSync().requiredAcks(),
+                        status == null ? -1 : status.semiSync().requiredAcks(),
                         waitingMillis,
                         probe.waitingCommits(),
                         queries.cancelledUpTo(),

@@ -129,7 +129,7 @@ public record ReceivedReport(
                             arrivedNanos,
                             arrivedNanos,
                             arrivedNanos,
-                            hasTooFewSyncReplicas(report) ? arrivedNanos : Long.MAX_VALUE,
+                            report.ackStatus().hasTooFewSyncReplicas() ? arrivedNanos : Long.MAX_VALUE,
                             arrivedNanos,
                             arrivedNanos,
                             report.receiving() ? arrivedNanos : Long.MAX_VALUE,
@@ -174,7 +174,7 @@ public record ReceivedReport(
                         sameState ? previous.since().stateNanos() : arrivedNanos,
                         sameReceived ? previous.since().receivedNanos() : arrivedNanos,
                         sameApplied && sameInstance ? previous.since().appliedNanos() : arrivedNanos,
-                        hasTooFewSyncReplicas(report)
+                        report.ackStatus().hasTooFewSyncReplicas()
                                 ? sameInstance
                                         ? Math.min(previous.since().acksShortfallNanos(), arrivedNanos)
                                         : arrivedNanos
@@ -276,10 +276,6 @@ public record ReceivedReport(
         return report.protocol() == other.report.protocol() && !other.received.covers(cancelledUpTo());
     }
 
-    private static boolean hasTooFewSyncReplicas(MemberReport report) {
-        return report.syncReplicas() < report.requiredAcks();
-    }
-
     /**
      * True if this member is missing transactions that the other has purged. It must then be rebuilt before it can
      * replicate from it.
@@ -344,7 +340,7 @@ public record ReceivedReport(
                 && report.instance().equals(group.primaryInstance())
                 && report.writable()
                 && data.isValid()
-                && report.requiredAcks() < group.requiredAcks();
+                && report.ackStatus().requiresFewerThan(group.requiredAcks());
     }
 
     /** True if the member's agent cannot tell without a {@link CommitBarrier} that its server has everything that it acknowledged. */
