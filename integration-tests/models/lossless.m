@@ -35,6 +35,7 @@ const
   COMPLETE_AT_BARRIER: true;    -- ... until it has reached a barrier
   RESTARTED_NEEDS_PROOF: true;  -- a primary that may have lost data is not selected on its own report
   CANCEL_RESETS_CLIENT: true;   -- the agent resets the client of a stalled commit before that can cancel it
+  RELEASE_NEEDS_HOLDERS: true;  -- the report of a replica replaces its lost ack only if it shows the write
 
   -- Assumption: no server is promoted while a member that does not count replicates from it.
   NO_STALE_FOLLOWER: true;
@@ -218,6 +219,12 @@ ruleset s: Server do
     rule "goal: catch up" !HasExited(s) & log.catchingUp[s] & donor != s & IsSealed(donor) & (rep[donor].has = (log.catchUp = WithWrite)) ==>
       Stop(s); srv[s].role := Replica; srv[s].source := donor;
     end;
+  end;
+
+  -- LostAckCheck. The goal may take effect at any later time, like an ack.
+  rule "goal: release" write = Waiting & origin = log.primary & PrimaryReports() & InBarrier()
+      & log.counts[s] & !HasExited(s) & (rep[s].has | !RELEASE_NEEDS_HOLDERS) ==>
+    srv[s].acked := true;
   end;
 
   rule "goal: complete again" srv[s].incomplete & Follows(s, log.primary) & PrimaryReports()

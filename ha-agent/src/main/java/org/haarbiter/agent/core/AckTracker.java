@@ -6,6 +6,8 @@ import org.jspecify.annotations.Nullable;
 
 /** Tracks the required acks of the writable server, as last set or observed. Not thread-safe. */
 final class AckTracker {
+    private static final long FIRST_RELEASE_DELAY_NANOS = 1_000_000_000;
+
     private final HeartbeatTracker heartbeats;
     private int appliedAcks;
     private long appliedNanos;
@@ -18,6 +20,9 @@ final class AckTracker {
 
     /** The required acks when heartbeat {@code shortfallSequence} was due. */
     private int shortfallAcks;
+
+    private long releaseDelayNanos = FIRST_RELEASE_DELAY_NANOS;
+    private long nextReleaseNanos = Long.MIN_VALUE;
 
     AckTracker(HeartbeatTracker heartbeats) {
         this.heartbeats = heartbeats;
@@ -54,6 +59,24 @@ final class AckTracker {
         }
         shortfallAcks = server.requiredAcks();
         return !heartbeats.hasResponse(shortfallSequence);
+    }
+
+    /**
+     * True if a {@link Step.ReleaseCommits} must start now. The delay doubles while the same stall lasts, because each attempt on MySQL
+     * may leave one more session waiting.
+     */
+    boolean startRelease(Observation server, String replicated, long nowNanos) {
+        if (server.waitingMillis() == 0) {
+            releaseDelayNanos = FIRST_RELEASE_DELAY_NANOS;
+            nextReleaseNanos = Long.MIN_VALUE;
+            return false;
+        }
+        if (replicated.isEmpty() || nowNanos < nextReleaseNanos) {
+            return false;
+        }
+        nextReleaseNanos = nowNanos + releaseDelayNanos;
+        releaseDelayNanos *= 2;
+        return true;
     }
 
     /** Detects an external change to the writable server's required acks. Called only while no step is running. */

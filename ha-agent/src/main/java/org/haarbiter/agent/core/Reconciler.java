@@ -489,6 +489,9 @@ final class Reconciler {
         if (server.requiredAcks() != goal.requiredAcks()) {
             return new Step.SetRequiredAcks(goal.epoch(), server.requiredAcks(), goal.requiredAcks());
         }
+        if (acks.startRelease(server, primary.replicated(), nowNanos)) {
+            return new Step.ReleaseCommits(goal.epoch(), primary.replicated());
+        }
         // Delayed, because the first writes wait for replicas to attach, and finishing the promotion loads the server.
         boolean due = nowNanos >= state.writableSinceNanos() + AgentTimeouts.nanos(timeouts.retryMillis());
         return state.promotionFinishedEpoch() == goal.epoch() || !due ? null : new Step.FinishPromotion(goal.epoch());
@@ -515,6 +518,11 @@ final class Reconciler {
         if (step instanceof Step.DisconnectClients) {
             // It runs between the retries of other steps, and must not hide their failures or change their timing.
             eviction.onFinished(commandFailure(problem), nowNanos);
+            return;
+        }
+        if (step instanceof Step.ReleaseCommits) {
+            // The stall may end without it, and then no retry would clear a failure. Waiting commits are a problem of
+            // their own.
             return;
         }
         if (step instanceof Step.Promote) {
@@ -571,7 +579,7 @@ final class Reconciler {
                 awaitConfirmation(step, nowNanos);
             }
             case SERVE_REPLICAS -> servingReplicas = true;
-            case KILL, ELECT, DISCONNECT_CLIENTS, REBUILD -> {}
+            case KILL, ELECT, DISCONNECT_CLIENTS, REBUILD, RELEASE_COMMITS -> {}
         }
     }
 

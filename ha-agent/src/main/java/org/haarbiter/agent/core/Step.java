@@ -23,7 +23,8 @@ public sealed interface Step {
         FOLLOW,
         DISCONNECT_CLIENTS,
         REBUILD,
-        SET_REQUIRED_ACKS
+        SET_REQUIRED_ACKS,
+        RELEASE_COMMITS
     }
 
     /** The constant for this step's type. */
@@ -141,6 +142,14 @@ public sealed interface Step {
         @Override
         public Kind kind() {
             return Kind.SET_REQUIRED_ACKS;
+        }
+    }
+
+    /** See {@link org.haarbiter.agent.engine.Engine#releaseCommits}. */
+    record ReleaseCommits(long epoch, String replicated) implements Step {
+        @Override
+        public Kind kind() {
+            return Kind.RELEASE_COMMITS;
         }
     }
 }

@@ -586,6 +586,7 @@ public final class AgentLoop implements AutoCloseable {
             case FOLLOW -> "replicate from " + ((Step.Follow) step).request().source();
             case DISCONNECT_CLIENTS -> "disconnect clients";
             case REBUILD -> "rebuild from " + ((Step.Rebuild) step).donor();
+            case RELEASE_COMMITS -> "release the commits whose acks were lost";
             case SET_REQUIRED_ACKS -> "set the required acks to " + ((Step.SetRequiredAcks) step).requiredAcks();
         };
         return action + " at epoch " + step.epoch();
@@ -604,6 +605,7 @@ public final class AgentLoop implements AutoCloseable {
                     FINISH_PROMOTION,
                     FOLLOW,
                     DISCONNECT_CLIENTS,
+                    RELEASE_COMMITS,
                     SET_REQUIRED_ACKS -> commandExecutor;
         };
     }
@@ -648,6 +650,7 @@ public final class AgentLoop implements AutoCloseable {
                 }
             }
             case REBUILD -> rebuild((Step.Rebuild) step);
+            case RELEASE_COMMITS -> engine.releaseCommits(((Step.ReleaseCommits) step).replicated(), timeout);
             case SET_REQUIRED_ACKS -> {
                 Step.SetRequiredAcks setAcks = (Step.SetRequiredAcks) step;
                 engine.setRequiredAcks(setAcks.previousAcks(), setAcks.requiredAcks(), timeout);

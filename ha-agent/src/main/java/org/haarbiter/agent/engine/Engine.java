@@ -173,6 +173,13 @@ public interface Engine extends AutoCloseable {
     void setRequiredAcks(int expectedAcks, int requiredAcks, Duration timeout) throws EngineException;
 
     /**
+     * Helps commits of this writable primary to complete whose acks were lost. It does not wait for them, and may have to be repeated.
+     *
+     * @param replicated a position that the required number of replicas have received. No commit beyond it completes without its acks
+     */
+    default void releaseCommits(String replicated, Duration timeout) throws EngineException {}
+
+    /**
      * Exports the transactions that this server has and the primary does not, before they are overwritten. The server
      * must be running, fenced and sealed. A repeated call returns the same file. If the log was reset, everything since
      * the reset is exported.

@@ -21,7 +21,7 @@ final class ScenarioServer {
     private static final String SETTINGS =
             "state, detail, responds, full-response, connected, instance, accepts-reads, writable, source,"
                     + " receiving, applying, received, applied, rebuilding, sync-replicas, sends-acks, elected-term, lag,"
-                    + " max-loss, drops-unapplied, required-acks, started-ago, response-age";
+                    + " max-loss, drops-unapplied, required-acks, commit-wait, started-ago, response-age";
 
     private ServerState state = ServerState.RUNNING;
     private String detail = "";
@@ -38,6 +38,7 @@ final class ScenarioServer {
     private String applied = "";
     private int syncReplicas;
     private int requiredAcks;
+    private long waitingMillis = -1;
     private boolean sendsAcks;
     private long lagMillis;
     private boolean rebuilding;
@@ -87,6 +88,7 @@ final class ScenarioServer {
             case "drops-unapplied" -> dropsUnappliedOnRestart = line.yesOrNo(value, setting);
             case "required-acks" ->
                 requiredAcks = value.equals("unknown") ? -1 : line.number(value, "a count, or unknown");
+            case "commit-wait" -> waitingMillis = line.millis(value, "a commit wait");
             default -> throw line.error("unknown setting '" + setting + "' (known: " + SETTINGS + ")");
         }
     }
@@ -117,7 +119,7 @@ final class ScenarioServer {
                         applied.isEmpty() ? received : applied,
                         lagMillis,
                         receiving ? 0 : -1),
-                new AckStatus(syncReplicas, requiredAcks, -1),
+                new AckStatus(syncReplicas, requiredAcks, waitingMillis),
                 sendsAcks,
                 List.of(),
                 new ObservedData(

@@ -46,8 +46,15 @@ public sealed interface RoleGoal {
      * @param position what the server must apply before it enables writes; empty for nothing
      * @param requiredAcks the number of acks that each commit waits for; 0 for none
      * @param peers the members that may extend the lease when no master does
+     * @param replicated a position with stalled commits that enough replicas have received, so that they may complete; empty for none
      */
-    record Primary(String position, long leaseMillis, int requiredAcks, PeerList peers) implements RoleGoal {
+    record Primary(String position, long leaseMillis, int requiredAcks, PeerList peers, String replicated)
+            implements RoleGoal {
+        /** The goal of a primary without stalled commits. */
+        public Primary(String position, long leaseMillis, int requiredAcks, PeerList peers) {
+            this(position, leaseMillis, requiredAcks, peers, "");
+        }
+
         @Override
         public TargetRole role() {
             return TargetRole.PRIMARY;

@@ -581,7 +581,8 @@ public final class MessageDecoder {
                 goalPosition("primary.position", message.getPosition()),
                 nonNegative("goal.primary.lease_millis", message.getLeaseMillis()),
                 (int) nonNegative("goal.primary.required_acks", message.getRequiredAcks()),
-                peers(message.getPeers()));
+                peers(message.getPeers()),
+                goalPosition("primary.replicated", message.getReplicated()));
     }
 
     private static RoleGoal replica(GoalMessage.ReplicaMessage message) throws WireException {

@@ -461,6 +461,7 @@ public final class MessageEncoder {
                 .setPosition(primary.position())
                 .setLeaseMillis(primary.leaseMillis())
                 .setRequiredAcks(primary.requiredAcks())
+                .setReplicated(primary.replicated())
                 .setPeers(encode(primary.peers()));
     }
 

@@ -174,7 +174,7 @@ public final class RandomMessages {
                 new PeerList(names().stream().map(n -> new Peer(n, hostPort())).toList(), random.nextBoolean());
         return switch (role) {
             case OBSERVE -> new RoleGoal.Observe(random.nextBoolean());
-            case PRIMARY -> new RoleGoal.Primary(position(kind), count(), random.nextInt(65), peers);
+            case PRIMARY -> new RoleGoal.Primary(position(kind), count(), random.nextInt(65), peers, position(kind));
             case REPLICA ->
                 new RoleGoal.Replica(
                         hostPort(),

@@ -1133,6 +1133,10 @@ final class MasterScenario {
                 + (goal.leaseMillis() == 0
                         ? ""
                         : ", lease " + goal.leaseMillis() + " ms, required acks " + goal.requiredAcks())
+                + (goal.target() instanceof RoleGoal.Primary primary
+                                && !primary.replicated().isEmpty()
+                        ? ", releases " + primary.replicated()
+                        : "")
                 + (goal.peers().peers().isEmpty()
                         ? ""
                         : goal.role() == TargetRole.REPLICA

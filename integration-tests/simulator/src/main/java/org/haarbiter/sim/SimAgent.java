@@ -533,7 +533,9 @@ final class SimAgent extends SimAgentProcess {
                 + step.epoch() + (step instanceof Step.Fence f ? " (" + f.reason() + ")" : ""));
         if (step instanceof Step.SetRequiredAcks require) {
             server.minRequiredAcks = Math.min(server.minRequiredAcks, require.requiredAcks());
-        } else if (!(step instanceof Step.FinishPromotion || step instanceof Step.DisconnectClients)) {
+        } else if (!(step instanceof Step.FinishPromotion
+                || step instanceof Step.DisconnectClients
+                || step instanceof Step.ReleaseCommits)) {
             lastRoleChange = step;
             promoted = false;
         }
@@ -631,6 +633,8 @@ final class SimAgent extends SimAgentProcess {
                     running,
                     () -> server.follow(
                             follow.request().source(), follow.request().sendsAcks(), running::finish)));
+        } else if (step instanceof Step.ReleaseCommits release) {
+            running.sendStatement(() -> server.releaseCommits(release.replicated(), running::finish));
         } else if (step instanceof Step.Rebuild rebuild) {
             running.sendStatement(() -> rebuild(running, rebuild));
         } else if (step instanceof Step.SetRequiredAcks require) {

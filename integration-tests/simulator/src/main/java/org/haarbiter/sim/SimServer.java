@@ -763,9 +763,7 @@ final class SimServer extends SimProcess {
             connection.sentIndex++;
         }
         dumps.add(connection);
-        int receivedLength = connection.sentIndex;
         push(connection);
-        onAck(connection, receivedLength);
     }
 
     /**
@@ -1025,6 +1023,22 @@ final class SimServer extends SimProcess {
         commitAcknowledged();
     }
 
+    /** See {@link org.haarbiter.agent.engine.Engine#releaseCommits}. */
+    void releaseCommits(String replicated, Callback callback) {
+        if (writable && !pendingCommits.isEmpty() && !committing) {
+            if (isMysql()) {
+                group.world.count("commits-released");
+                startCommit(1);
+            } else if (group.kind.parse(replicated).covers(group.kind.parse(mariadbGtids()))) {
+                group.world.count("commits-released");
+                cancelledUpTo = mariadbGtids();
+                commit(true, clientsConnected);
+                commitAcknowledged();
+            }
+        }
+        callback.complete(null);
+    }
+
     /** True if a reader of this server sees the write. */
     boolean isVisible(long transaction) {
         return contains(transaction)
@@ -1050,20 +1064,25 @@ final class SimServer extends SimProcess {
 
     /** Simulates a client's attempt to write. */
     void write() {
-        if (!isUp() || isFrozen() || starting || !writable || pendingCommits.size() >= 4) {
+        // MariaDB logs nothing behind two waiting groups. On MySQL, all connections of the application are then in use.
+        if (!isResponsive() || !writable || pendingCommits.size() >= (isMysql() ? 4 : 2)) {
             return;
         }
         if (isRedis()) {
             writeIfEnoughReplicas();
-            return;
+        } else {
+            clientsConnected = true;
+            startCommit(groupSize);
         }
+    }
+
+    private void startCommit(int size) {
         List<Long> transactions = new ArrayList<>();
-        for (int i = 0; i < groupSize; i++) {
+        for (int i = 0; i < size; i++) {
             lastStored = newTransaction(Math.max(1, isMysql() ? stored[number].length() : sequence(lastStored) + 1));
             append(lastStored);
             transactions.add(lastStored);
         }
-        clientsConnected = true;
         pendingCommits.add(new CommitGroup(transactions, log.size(), eventQueue.now()));
         dumps.forEach(this::push);
         feedExternalReplica();

@@ -36,6 +36,9 @@ public abstract class AssumptionContract {
         /** Sends {@code KILL QUERY} to the session whose commit waits. */
         void cancelQuery() throws Exception;
 
+        /** See {@link org.haarbiter.agent.engine.Engine#releaseCommits}. */
+        void releaseCommits(String replicated) throws Exception;
+
         void requireTwoAcks() throws Exception;
 
         void fencePrimary() throws Exception;
@@ -143,15 +146,45 @@ public abstract class AssumptionContract {
 
     /** So a replica may have acknowledged anything that it has, however it got it. */
     @Test
-    void ackCoversWhatReplicaHadBeforeItConnected() throws Exception {
+    void onlyNextAckCoversWhatReplicaHadBeforeItConnected() throws Exception {
+        Write write = insertWithoutAck();
+        connectWithoutAck(write);
+        servers.insert();
+        servers.await("the commit", write::succeeded);
+    }
+
+    @Test
+    void releaseCompletesCommitsThatReplicaHas() throws Exception {
+        Write first = insertWithoutAck();
+        String beforeSecond = logged();
+        Write second = insertWithoutAck();
+        servers.seal(FIRST);
+        servers.releaseCommits(beforeSecond);
+        assertStillWaits(first);
+        servers.follow(FIRST, false);
+        awaitReceived(FIRST);
+        connectWithoutAck(first);
+        servers.releaseCommits(logged());
+        servers.await("the first commit", first::succeeded);
+        if (!isMysql()) {
+            assertStillWaits(second);
+            servers.releaseCommits(logged());
+        }
+        servers.await("the second commit", second::succeeded);
+    }
+
+    private Write insertWithoutAck() throws Exception {
         servers.follow(FIRST, false);
         Write write = servers.insert();
         servers.await("the row on the replica", () -> write.isVisibleOn(FIRST));
+        return write;
+    }
+
+    private void connectWithoutAck(Write waiting) throws Exception {
         servers.seal(FIRST);
         servers.follow(FIRST, true);
-        // A server does not request an ack for what it does not send.
-        servers.insert();
-        servers.await("the commit", write::succeeded);
+        servers.await("the sync replica", () -> servers.probe(PRIMARY).syncReplicas() == 1);
+        assertStillWaits(waiting);
     }
 
     @Test

@@ -76,6 +76,19 @@ final class MutantCatalog {
                     "report.ackStatus().requiresFewerThan(group.requiredAcks());",
                     "report.ackStatus().requiresFewerThan(group.requiredAcks()) || report.requiredAcks() < 0;"),
             mutant(
+                    SeedRange.UNATTENDED,
+                    "commits whose acks were lost are never released",
+                    "liveness",
+                    master("rules/LostAckCheck"),
+                    "holders >= report.requiredAcks()",
+                    "holders < 0"),
+            new Mutant(
+                    "stalled commits are released although no replica has them",
+                    master("rules/LostAckCheck"),
+                    List.of("holders >= report.requiredAcks()", "holders >= 0"),
+                    SeedRange.UNATTENDED.firstSeed,
+                    2_000),
+            mutant(
                     SeedRange.REDIS_CLUSTER,
                     "a Redis Cluster node without leases is fenced",
                     ShardSimulation.INTERFERENCE,
@@ -657,8 +670,8 @@ final class MutantCatalog {
             mutant(
                     "the leader does not detect that the required acks have drifted",
                     master("observed/ReceivedReport"),
-                    "&& report.requiredAcks() < group.requiredAcks();",
-                    "&& report.requiredAcks() < 0;",
+                    "requiresFewerThan(group.requiredAcks());",
+                    "requiresFewerThan(0);",
                     12_000),
             mutant(
                     "a peer lease counts from the receipt of the response",

@@ -60,6 +60,11 @@ final class SimulatedServers implements AssumptionContract.Servers {
     }
 
     @Override
+    public void releaseCommits(String replicated) {
+        primary.releaseCommits(replicated, SUCCEEDS);
+    }
+
+    @Override
     public void requireTwoAcks() {
         primary.setRequiredAcks(1, 2, SUCCEEDS);
     }

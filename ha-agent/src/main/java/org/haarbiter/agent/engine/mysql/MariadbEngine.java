@@ -81,6 +81,7 @@ public final class MariadbEngine extends SqlEngine {
     private static final String ALLOW_WRITES = "SET GLOBAL read_only=0";
 
     private static final int NOT_CONFIGURED = 1200;
+    private static final int NO_SUCH_QUERY = 1957;
 
     /** The error for a missing or corrupt replication metadata file, or a relay log that it refers to. */
     private static final int MASTER_INFO_ERROR = 1201;
@@ -780,6 +781,33 @@ public final class MariadbEngine extends SqlEngine {
         verifyRequiredAcks(operation, expectedAcks, deadline);
         commands.run(operation, requiredAcksSql(requiredAcks), deadline);
         stallResolver.onRequiredAcksSet();
+    }
+
+    /**
+     * Cancels the wait of the first commit group. That frees the binary log for the next commit, whose ack covers the rest. The query ID
+     * cannot match a later statement of the same session.
+     */
+    @Override
+    public void releaseCommits(String replicated, Duration timeout) throws EngineException {
+        long deadline = System.nanoTime() + timeout.toNanos();
+        String operation = "releasing the commits up to " + replicated;
+        // In this order, so that the position includes the waiting group.
+        List<QueryResult> results = commands.run(
+                operation,
+                "SELECT QUERY_ID FROM information_schema.PROCESSLIST WHERE STATE LIKE 'Waiting for semi-sync ACK%';"
+                        + LOG_STATE_SQL,
+                deadline);
+        if (results.get(0).isEmpty()
+                || !parse(replicated).covers(parse(results.get(1).text(0, 0)))) {
+            return;
+        }
+        try {
+            commands.tryRun("KILL QUERY ID " + results.get(0).text(0, 0), deadline);
+        } catch (MysqlException e) {
+            if (e.code() != NO_SUCH_QUERY) {
+                throw commands.failure(operation, e);
+            }
+        }
     }
 
     @Override

@@ -49,6 +49,8 @@ import org.slf4j.LoggerFactory;
 public final class MysqlEngine extends SqlEngine {
     private static final Logger LOG = LoggerFactory.getLogger(MysqlEngine.class);
 
+    private static final long EMPTY_COMMIT_WAIT_NANOS = 200_000_000;
+
     private static final long QUERY_WAIT_NANOS = 20_000_000;
     private static final long DISCONNECT_TIMEOUT_NANOS = 100_000_000;
     private static final long STOP_TIMEOUT_NANOS = 100_000_000;
@@ -559,6 +561,36 @@ public final class MysqlEngine extends SqlEngine {
             disableSemiSyncOnPrimary(operation, deadline);
         }
         stallResolver.onRequiredAcksSet();
+    }
+
+    /** Commits an empty transaction, whose acks cover all earlier ones. It waits for them too, so it gets its own session. */
+    @Override
+    public void releaseCommits(String replicated, Duration timeout) throws EngineException {
+        long deadline = System.nanoTime() + timeout.toNanos();
+        String operation = "committing an empty transaction";
+        ProbeResult probe =
+                parseProbe(commands.run(operation, probeSql(), deadline).get(0));
+        MysqlGtidSet logged = MysqlGtidSet.parse(probe.waitingCommits()).union(probe.applied());
+        if (!probe.writable() || probe.waitingCommits().isEmpty()) {
+            return;
+        }
+        long number = 1
+                + logged.guaranteedPart(List.of(probe.serverId()), MysqlGtidSet.parse(""))
+                        .transactions();
+        while (logged.contains(probe.serverId(), number)) {
+            number++;
+        }
+        try (ReconnectingMysqlConnection session = new ReconnectingMysqlConnection(settings())) {
+            session.open(local.process(), deadline);
+            session.run(
+                    local.process(),
+                    "SET gtid_next='" + probe.serverId() + ":" + number + "';BEGIN;COMMIT",
+                    Math.min(deadline, System.nanoTime() + EMPTY_COMMIT_WAIT_NANOS));
+        } catch (MysqlException e) {
+            if (e.kind() != MysqlException.Kind.TIMEOUT) {
+                throw commands.failure(operation, e);
+            }
+        }
     }
 
     /**

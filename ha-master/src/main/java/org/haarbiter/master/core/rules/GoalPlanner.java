@@ -92,7 +92,12 @@ public final class GoalPlanner {
         // Whether the required acks can be raised depends on the replicas' lag.
         boolean settled =
                 primary.report().requiredAcks() == group.requiredAcks() && group.desiredAcks() <= group.requiredAcks();
-        return lastGoal.role() == TargetRole.PRIMARY && settled ? lastGoal : null;
+        return settled
+                        && lastGoal.target() instanceof RoleGoal.Primary last
+                        && last.replicated().isEmpty()
+                        && primary.report().waitingMillis() <= 0
+                ? lastGoal
+                : null;
     }
 
     /**
@@ -357,7 +362,8 @@ public final class GoalPlanner {
                                 ? steadyLeaseMillis(group, lastReport.report(), settings)
                                 : settings.leaseMillis(),
                         requiredAcks,
-                        peers(group, reports, settings)),
+                        peers(group, reports, settings),
+                        LostAckCheck.replicatedPosition(group, lastReport, reports, settings)),
                 "primary of epoch " + group.epoch());
     }
 

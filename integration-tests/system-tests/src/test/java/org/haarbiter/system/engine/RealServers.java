@@ -141,6 +141,11 @@ final class RealServers implements AssumptionContract.Servers, AutoCloseable {
     }
 
     @Override
+    public void releaseCommits(String replicated) throws EngineException {
+        primary.engine.releaseCommits(replicated, EngineNode.TIMEOUT);
+    }
+
+    @Override
     public void requireTwoAcks() throws EngineException {
         primary.engine.setRequiredAcks(1, 2, EngineNode.TIMEOUT);
     }

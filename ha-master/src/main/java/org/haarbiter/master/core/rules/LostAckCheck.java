@@ -1,0 +1,66 @@
+package org.haarbiter.master.core.rules;
+
+import java.util.Map;
+import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.position.Position;
+import org.haarbiter.master.core.observed.Nanos;
+import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.observed.RuleSettings;
+import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.Phase;
+
+/**
+ * Finds commits that wait for acks which will never come. MySQL and MariaDB request an ack only for what they send, so a replica that
+ * has lost its ack with a connection does not repeat it. The next commit would end the wait, but all clients may be waiting, and
+ * MariaDB logs nothing more behind two waiting commit groups.
+ *
+ * <p>The report of a replica then takes the place of its ack. That keeps the invariant however late the goal arrives, as a delayed
+ * ack does, because each {@link org.haarbiter.master.core.observed.CommitBarrier} includes the waiting commits. Stateless.
+ */
+final class LostAckCheck {
+    private LostAckCheck() {}
+
+    /**
+     * See {@link org.haarbiter.common.model.RoleGoal.Primary#replicated}.
+     * Model rule: {@code RELEASE_NEEDS_HOLDERS}.
+     */
+    static String replicatedPosition(
+            Group group, ReceivedReport primary, Map<String, ReceivedReport> reports, RuleSettings settings) {
+        MemberReport report = primary.report();
+        if (report.waitingMillis() < 2L * settings.heartbeatTimeoutMillis()
+                || report.requiredAcks() <= 0
+                || report.syncReplicas() < report.requiredAcks()
+                || report.writableEpoch() != group.epoch()
+                || !group.protocol().gtidBased()
+                || !(group.phase() instanceof Phase.Steady)) {
+            return "";
+        }
+        // The connection must have worked well after the stall began. In a partition, a release would let MariaDB
+        // complete the
+        // queued commits that their clients have already cancelled, and no replica could then take over.
+        long connectedSinceNanos = primary.arrivedNanos() - Nanos.ofMillis(settings.heartbeatTimeoutMillis()) / 2;
+        Position logged = primary.logged();
+        long holders = group.replicas().stream()
+                .filter(replica -> {
+                    ReceivedReport lastReport = reports.get(replica.name());
+                    return lastReport != null
+                            && lastReport.report().protocol() == group.protocol()
+                            && lastReport.data().isValid()
+                            && !lastReport.addressDiffers(replica)
+                            && hasReceivedSince(lastReport, connectedSinceNanos)
+                            && lastReport.received().covers(logged);
+                })
+                .count();
+        return holders >= report.requiredAcks() ? logged.toString() : "";
+    }
+
+    /** An idle source sends a heartbeat every 200 ms. */
+    private static boolean hasReceivedSince(ReceivedReport replica, long nanos) {
+        MemberReport report = replica.report();
+        return report.state() == ServerState.RUNNING
+                && report.receiving()
+                && report.sourceLastSeenMillis() >= 0
+                && replica.arrivedNanos() - Nanos.ofMillis(report.sourceLastSeenMillis()) > nanos;
+    }
+}
