@@ -40,6 +40,7 @@ import org.haarbiter.agent.engine.mysql.workarounds.CancelledCommitTracker;
 import org.haarbiter.agent.engine.mysql.workarounds.LocalGtidSkipper;
 import org.haarbiter.agent.engine.mysql.workarounds.MariadbRelayLogRecovery;
 import org.haarbiter.agent.engine.mysql.workarounds.MariadbScheduler;
+import org.haarbiter.agent.engine.mysql.workarounds.ServerIdReplacer;
 import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
@@ -99,6 +100,7 @@ public final class MariadbEngine extends SqlEngine {
     private static final String CANCELLED_COMMITS = "Rpl_semi_sync_master_no_tx";
 
     private final CancelledCommitTracker cancelledCommits;
+    private final ServerIdReplacer serverIds;
 
     /** True if semi-sync was enabled, but not in effect, at the last query of the status. */
     private volatile boolean semiSyncSuspended;
@@ -131,6 +133,8 @@ public final class MariadbEngine extends SqlEngine {
     public MariadbEngine(MysqlSettings settings) {
         super(settings, SqlDialect.MARIADB, new MariadbChannels());
         this.cancelledCommits = new CancelledCommitTracker(settings.rebuild().stateDirectory());
+        this.serverIds = new ServerIdReplacer(
+                settings.rebuild().stateDirectory(), settings.agent().user());
         this.scheduler = new MariadbScheduler(runningEvents);
         TlsSettings tlsSettings = settings.rebuild().tls();
         this.tls = tlsSettings == null ? null : TlsContext.load(tlsSettings);
@@ -157,7 +161,7 @@ public final class MariadbEngine extends SqlEngine {
 
     @Override
     public String probeSql() {
-        return "SELECT @@server_id, @@version, @@global.read_only, @@global.gtid_slave_pos, @@global.gtid_binlog_state,"
+        return "SELECT @@global.server_id, @@version, @@global.read_only, @@global.gtid_slave_pos, @@global.gtid_binlog_state,"
                 + " @@global.event_scheduler, @@thread_handling";
     }
 
@@ -287,8 +291,19 @@ public final class MariadbEngine extends SqlEngine {
     }
 
     @Override
-    protected void retryStateWrites() {
+    protected void afterProbe(Observation observation) {
         cancelledCommits.retryWrite();
+        if (observation.writable()
+                && local.isAdopted()
+                && serverIds.onWriter(observation.instance(), observation.serverId())) {
+            wakeUpHousekeeper();
+        }
+    }
+
+    @Override
+    public void storeState() {
+        super.storeState();
+        serverIds.store();
     }
 
     /** After a failed rotation, {@code log_bin} still shows 1. SHOW MASTER STATUS would block behind waiting commits. */
@@ -504,6 +519,7 @@ public final class MariadbEngine extends SqlEngine {
         rebuilds.requireDataAllowingLogReset(operation);
         long deadline = System.nanoTime() + timeout.toNanos();
         ServerProcess server = local.process();
+        serverIds.apply(commands, server.instance(), deadline);
         recoverRelayLog(server, deadline);
         List<QueryResult> results = stopReceiver(operation, deadline);
         scheduleChannelRestart();
@@ -617,6 +633,7 @@ public final class MariadbEngine extends SqlEngine {
         requireAtMostOne(request.requiredAcks());
         ReplicaStatus status = observer.lastReplication();
         cancelledCommits.onPromoted(observer::hasApplied);
+        serverIds.killSessionsWithOldId(commands, local.process().instance(), deadline);
         boolean replicasAttached = hasEnoughSyncReplicas(status, request);
         if (!replicasAttached || !observer.hasApplied(request.targetPosition())) {
             List<QueryResult> positions = commands.run(
@@ -831,12 +848,16 @@ public final class MariadbEngine extends SqlEngine {
         String operation = "replicating from " + request.source();
         rebuilds.requireCompleteData(operation);
         evictor.awaitPendingStatement(operation, deadline);
-        recoverRelayLog(local.process(), deadline);
-        List<QueryResult> results = commands.run(
-                operation + ": disabling writes",
-                "SET GLOBAL read_only=1;" + POSITIONS_SQL + ";" + observer.fullProbeSql(),
-                deadline);
+        ServerProcess server = local.process();
+        serverIds.apply(commands, server.instance(), deadline);
+        recoverRelayLog(server, deadline);
+        String readOnlySql = "SET GLOBAL read_only=1;" + POSITIONS_SQL + ";" + observer.fullProbeSql();
+        List<QueryResult> results = commands.run(operation + ": disabling writes", readOnlySql, deadline);
         ReplicaStatus status = observer.updateReplication(results, 2);
+        if (prepareStart(server, request, status, results, deadline)) {
+            results = commands.run(operation, readOnlySql, deadline);
+            status = observer.updateReplication(results, 2);
+        }
         String semiSyncSql = status.semiSync().replicaEnabled() != request.sendsAcks()
                 ? "SET GLOBAL rpl_semi_sync_slave_enabled=" + (request.sendsAcks() ? 1 : 0) + ";"
                 : "";
@@ -871,12 +892,47 @@ public final class MariadbEngine extends SqlEngine {
                     deadline);
         }
         cancelledCommits.clear();
+        serverIds.onReplica(server.instance());
         if (!semiSyncSql.isEmpty()) {
             scheduleChannelRestart();
         }
         if (status.semiSync().sourceEnabled()) {
             commands.run(operation, "SET GLOBAL rpl_semi_sync_master_enabled=0", deadline);
         }
+    }
+
+    /**
+     * Makes sure that a server whose replication threads are both stopped continues after everything that it has.
+     *
+     * @param results those of {@link #replicateFrom}'s first query
+     * @return true if it has changed the server
+     */
+    private boolean prepareStart(
+            ServerProcess server, FollowRequest request, ReplicaStatus status, List<QueryResult> results, long deadline)
+            throws EngineException {
+        if (isReceiving(status) || status.applierRunning()) {
+            return false;
+        }
+        ProbeResult probe = parseProbe(results.get(2));
+        MariadbGtidSet replicated = parse(results.get(1).text(0, 0));
+        MariadbGtidSet start =
+                replicated.union(parse(results.get(1).text(0, 1))).newest();
+        MariadbGtidSet written = start.minus(replicated);
+        if (!written.equals(written.guaranteedPart(List.of(probe.serverId()), parse("")))) {
+            // MASTER_DEMOTE_TO_SLAVE skips only what has the current server_id. The server would fetch its earlier
+            // writes again.
+            commands.run(
+                    "skipping the server's own writes",
+                    "SET GLOBAL gtid_slave_pos=" + SqlLiterals.quote(start.toString()),
+                    deadline);
+            return true;
+        }
+        // After an operator's STOP SLAVE, a plain start would discard the relay log, and the source may fail before it
+        // has resent that.
+        return request.source().equals(status.source())
+                && status.applierErrno() == 0
+                && !MariadbDelay.isDelayed(commands, deadline)
+                && resumeRelayLog(server, probe.applied(), deadline);
     }
 
     /**
@@ -975,7 +1031,13 @@ public final class MariadbEngine extends SqlEngine {
         QueryResult positions = commands.run(operation, POSITIONS_SQL, deadline).get(0);
         MariadbErrantTransactions errant =
                 new MariadbErrantTransactions(primary, parse(positions.text(0, 1)), parse(positions.text(0, 0)));
-        return errant.isEmpty() ? null : errant;
+        if (errant.isEmpty()) {
+            return null;
+        }
+        // A rebuild is about to discard them.
+        serverIds.onWriter(local.process().instance(), probe.serverId());
+        serverIds.store();
+        return errant;
     }
 
     @Override

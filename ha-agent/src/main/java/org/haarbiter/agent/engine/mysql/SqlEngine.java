@@ -249,7 +249,7 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
     }
 
     @Override
-    public final void storeOriginals() {
+    public void storeState() {
         originals.flush();
     }
 
@@ -277,12 +277,16 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
                 (observation.state() == ServerState.RUNNING || observation.state() == ServerState.REJECTING)
                         && serverProbe.isVersionSupported());
         rebuilds.detectLogReset(observation);
-        retryStateWrites();
+        afterProbe(observation);
         return rebuilds.withRebuildProblem(observation);
     }
 
-    /** Repeats the engine's failed writes to the state directory. Called after every probe, even if the server is down. */
-    protected void retryStateWrites() {}
+    /** Called on the probe thread after every probe, even if the server is down. */
+    protected void afterProbe(Observation observation) {}
+
+    final void wakeUpHousekeeper() {
+        housekeeper.wakeUp();
+    }
 
     @Override
     public final @Nullable ConnectivityFailure checkConnectivity(HostPort server, Duration timeout) {

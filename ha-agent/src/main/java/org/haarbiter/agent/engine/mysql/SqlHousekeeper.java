@@ -48,8 +48,8 @@ final class SqlHousekeeper {
         /** Starts or deletes the channel that moves with the primary. Called every few seconds. */
         void reconcileExternalChannel(ServerProcess server, long deadlineNanos) throws MysqlException;
 
-        /** Stores the original settings of an adopted server, unless they are stored. */
-        void storeOriginals();
+        /** Writes what the state directory lacks, such as the original settings of an adopted server. */
+        void storeState();
 
         /** Queries metadata that seldom changes. Called every few seconds. */
         void refreshMetadata(ReconnectingMysqlConnection connection, ServerProcess server, long deadlineNanos)
@@ -126,7 +126,7 @@ final class SqlHousekeeper {
         while (!closed) {
             ServerProcess server = local.monitor().server();
             if (server != null && responsive && server.exitReason() == null) {
-                tasks.storeOriginals();
+                tasks.storeState();
                 boolean newProcess = !warmedInstance.equals(server.instance());
                 long timeoutNanos = newProcess ? 20 * KEEPALIVE_TIMEOUT_NANOS : KEEPALIVE_TIMEOUT_NANOS;
                 try {

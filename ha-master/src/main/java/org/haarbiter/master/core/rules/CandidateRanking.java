@@ -5,6 +5,7 @@ import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 import org.haarbiter.common.api.PolicyPatch;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.ServerVersion;
@@ -118,8 +119,10 @@ public final class CandidateRanking {
             return false;
         }
         // Transactions of an external source do not count: the primary's report may just be older.
-        List<String> servers =
-                group.members().values().stream().map(Member::serverId).toList();
+        List<String> servers = Stream.concat(
+                        group.members().values().stream().map(Member::serverId),
+                        Stream.of(lastReport.report().serverId()))
+                .toList();
         Position ofMembers = lastReport.received().guaranteedPart(servers, group.parsedMinPosition());
         return !ofMembers
                 .minus(group.committedPart(ofMembers))

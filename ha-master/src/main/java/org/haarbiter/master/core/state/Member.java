@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * @param site the member's site
  * @param address the address at which clients and replicas reach the member; only an operator changes it
  * @param serverId the server's persistent identity
- * @param formerServerIds the identities with which it was logged before. A MySQL server gets a new one in each truncation and rebuild
+ * @param formerServerIds the identities with which it was logged before. A SQL server gets a new one in each truncation and rebuild
  * @param electable whether the settings allow an automatic promotion
  * @param status the member's relation to the current primary
  * @param donor the member from which this one is rebuilt, until it replicates again; null if no rebuild is pending

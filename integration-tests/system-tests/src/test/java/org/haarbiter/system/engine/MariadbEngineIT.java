@@ -19,6 +19,7 @@ import java.sql.Statement;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -586,6 +587,99 @@ class MariadbEngineIT extends SqlContract {
         }
         newAgent.engine.promote(new PromoteRequest(2, sourcePosition, 0), () -> true, EngineNode.TIMEOUT);
         assertThat(rows(newAgent)).containsExactlyInAnyOrder(1L, 2L);
+    }
+
+    @Test
+    void startOfStoppedReplicaKeepsReceivedTransactions() throws Exception {
+        startReplicatingPair();
+        EngineNode<SqlServer> source = nodes.get(0);
+        EngineNode<SqlServer> replica = nodes.get(1);
+        replica.server.executeAsRoot("STOP SLAVE SQL_THREAD");
+        source.write(2);
+        String sourcePosition = source.probe().received();
+        replica.await("all received", obs -> obs.received().equals(sourcePosition));
+        replica.server.executeAsRoot("STOP SLAVE");
+        source.server.kill9();
+
+        replica.engine.follow(new FollowRequest(source.server.address(), true), EngineNode.TIMEOUT);
+        replica.await("the second row", obs -> rows(replica).contains(2L));
+        assertThat(defaultChannelValue(replica.server, "Using_Gtid")).isEqualTo("Slave_Pos");
+    }
+
+    /** The third server stands for a consumer of the binary log, which has read a commit that the crash recovery removes. */
+    @Test
+    void crashedPrimaryGetsNewServerIdSoThatConsumerCannotSkipWrites() throws Exception {
+        startNodes(3);
+        nodes.forEach(node -> node.engine.markAdopted());
+        EngineNode<SqlServer> primary = nodes.get(0);
+        EngineNode<SqlServer> replica = nodes.get(1);
+        EngineNode<SqlServer> consumer = nodes.get(2);
+        String configuredId = primary.probe().serverId();
+        primary.engine.promote(new PromoteRequest(1, "", 1), () -> true, EngineNode.TIMEOUT);
+        replica.engine.follow(new FollowRequest(primary.server.address(), true), EngineNode.TIMEOUT);
+        consumer.engine.follow(new FollowRequest(primary.server.address(), false), EngineNode.TIMEOUT);
+        primary.write(1);
+        replica.engine.seal(EngineNode.TIMEOUT);
+        CompletableFuture<Void> unacknowledged =
+                CompletableFuture.runAsync(() -> execute(primary, "INSERT INTO app.writes VALUES (2)"));
+        consumer.await("the waiting commit", obs -> rows(consumer).contains(2L));
+        consumer.engine.seal(EngineNode.TIMEOUT);
+        primary.await("a probe of the primary", Observation::writable);
+        restart(primary);
+        assertThat(unacknowledged).failsWithin(EngineNode.TIMEOUT);
+
+        try (Connection earlySession = primary.server.connectAsRoot()) {
+            primary.engine.seal(EngineNode.TIMEOUT);
+            assertThat(earlySession.isValid(5)).isFalse();
+        }
+        String newId = primary.probe().serverId();
+        assertThat(newId).isNotEqualTo(configuredId);
+
+        primary.close();
+        EngineNode<SqlServer> newAgent = newNode(primary.server, TestAccount.AGENT.password());
+        nodes.set(0, newAgent);
+        newAgent.engine.markAdopted();
+        restart(newAgent);
+        newAgent.engine.seal(EngineNode.TIMEOUT);
+        assertThat(newAgent.probe().serverId()).isEqualTo(newId);
+
+        newAgent.engine.promote(new PromoteRequest(2, "", 0), () -> true, EngineNode.TIMEOUT);
+        newAgent.write(3);
+        newAgent.write(4);
+        consumer.engine.follow(new FollowRequest(newAgent.server.address(), false), EngineNode.TIMEOUT);
+        consumer.await("error 1236", obs -> obs.problems().toString().contains("error 1236"));
+        replica.engine.follow(new FollowRequest(newAgent.server.address(), true), EngineNode.TIMEOUT);
+        replica.await("all acknowledged rows", obs -> rows(replica).equals(Set.of(1L, 3L, 4L)));
+
+        restart(newAgent);
+        replica.engine.promote(new PromoteRequest(3, "", 0), () -> true, EngineNode.TIMEOUT);
+        replica.write(5);
+        newAgent.engine.follow(new FollowRequest(replica.server.address(), true), EngineNode.TIMEOUT);
+        newAgent.await("the new primary's row", obs -> rows(newAgent).contains(5L));
+        assertThat(newAgent.probe().serverId()).isNotIn(configuredId, newId);
+    }
+
+    @Test
+    void formerPrimaryKeepsItsServerIdAfterSwitchover() throws Exception {
+        startReplicatingPair();
+        EngineNode<SqlServer> former = nodes.get(0);
+        former.engine.markAdopted();
+        String configuredId =
+                former.await("a probe of the primary", Observation::writable).serverId();
+        former.engine.drain(EngineNode.TIMEOUT);
+        nodes.get(1).engine.promote(new PromoteRequest(2, "", 0), () -> true, EngineNode.TIMEOUT);
+        former.engine.follow(new FollowRequest(nodes.get(1).server.address(), true), EngineNode.TIMEOUT);
+        restart(former);
+        former.engine.seal(EngineNode.TIMEOUT);
+        assertThat(former.probe().serverId()).isEqualTo(configuredId);
+    }
+
+    private static void restart(EngineNode<SqlServer> node) throws IOException {
+        String instance = node.awaitState(ServerState.RUNNING).instance();
+        node.server.restart();
+        node.await(
+                "its restart",
+                obs -> obs.state() == ServerState.RUNNING && !obs.instance().equals(instance));
     }
 
     /** The second server replicates from the first and has its first row. */

@@ -15,7 +15,8 @@ record SqlServerIdentity(String serverId, String uuid, String location) {
 
     /** The query whose result {@link #of} reads. */
     static String sql(SqlDialect dialect) {
-        return "SELECT @@server_id, " + dialect.serverUuidSql() + ", CONCAT(@@hostname, ' ', @@port, ' ', @@datadir)";
+        return "SELECT @@global.server_id, " + dialect.serverUuidSql()
+                + ", CONCAT(@@hostname, ' ', @@port, ' ', @@datadir)";
     }
 
     static SqlServerIdentity of(QueryResult row) {

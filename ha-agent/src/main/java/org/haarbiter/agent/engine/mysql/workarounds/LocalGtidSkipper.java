@@ -57,7 +57,8 @@ public final class LocalGtidSkipper {
     public static void skip(Path dataDirectory, ExternalTools tools, MysqlConnection session) throws MysqlException {
         long deadline = System.nanoTime() + TIMEOUT_NANOS;
         List<QueryResult> results = session.run(
-                POSITIONS_SQL + ";SELECT @@server_id;SELECT @@global.log_bin_basename;SHOW BINARY LOGS", deadline);
+                POSITIONS_SQL + ";SELECT @@global.server_id;SELECT @@global.log_bin_basename;SHOW BINARY LOGS",
+                deadline);
         String applied = results.get(0).text(0, 0);
         MariadbErrantTransactions errant = new MariadbErrantTransactions(
                 parse(applied), parse(results.get(0).text(0, 1)), parse(applied));

@@ -39,8 +39,6 @@ final class StuckDumpThreadResolver {
     private static final String REPLICA_INIT_SQL = "SET @rpl_semi_sync_slave=1, @mariadb_slave_capability=4,"
             + " @master_binlog_checksum=@@global.binlog_checksum, @master_heartbeat_period=100000000";
 
-    private static final int NO_SUCH_SESSION = 1094;
-
     /** After this many probes, the agent connects only once per that many probes. */
     private static final int FAST_RETRIES = 10;
 
@@ -117,7 +115,7 @@ final class StuckDumpThreadResolver {
         try {
             connection.run(server, "KILL " + session.connectionId(), System.nanoTime() + ATTACH_TIMEOUT_NANOS);
         } catch (MysqlException e) {
-            if (e.code() != NO_SUCH_SESSION) {
+            if (e.code() != MysqlException.NO_SUCH_SESSION) {
                 throw e;
             }
         }
