@@ -21,7 +21,7 @@ Needs root: each host is a network namespace. Timelines, and the logs of failed 
                                       drop-outbound, cut-members, cut-masters or packet-loss
                              TARGET   primary, replica1 to replica3, leader, follower, site (the primary's) or other-site
                              SECONDS  the time until the fault is healed, or never
-  --query-timeout SECONDS  SQL clients cancel a slow statement with KILL QUERY (default: 0, never).
+  --query-timeout SECONDS  SQL clients cancel a slow statement with KILL QUERY (default: 1; 0 for never).
   --automatic-rebuilds     Use the rebuild policy automatic instead of the default.
 
 The exit code is 0 if every episode passed, 1 if one failed, and 2 for an invalid option.

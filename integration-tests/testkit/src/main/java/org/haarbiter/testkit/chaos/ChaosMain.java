@@ -60,7 +60,7 @@ public final class ChaosMain implements Callable<Integer> {
     private List<String> givenEpisodes = new ArrayList<>();
 
     @Option(names = "--query-timeout")
-    private int queryTimeoutSeconds;
+    private int queryTimeoutSeconds = 1;
 
     @Option(names = "--automatic-rebuilds")
     private boolean automaticRebuilds;
@@ -125,7 +125,7 @@ public final class ChaosMain implements Callable<Integer> {
                 queryTimeoutSeconds >= 0 && queryTimeoutSeconds < 10,
                 "--query-timeout must be 0 to 9, below the clients' socket timeout, got " + queryTimeoutSeconds + ".");
         require(
-                !engine.equals("redis") || (queryTimeoutSeconds == 0 && !automaticRebuilds),
+                !engine.equals("redis") || (queryTimeoutSeconds == 1 && !automaticRebuilds),
                 "--query-timeout and --automatic-rebuilds need mysql or mariadb, got redis.");
         List<Episode> given = givenEpisodes.stream().map(this::parse).toList();
         VirtualNetwork.unavailableReason().ifPresent(reason -> require(false, reason));
@@ -200,7 +200,7 @@ public final class ChaosMain implements Callable<Integer> {
             result.violations().forEach(violation -> lines.add(violation.toString()));
             lines.add("logs: " + WorkDirectories.saveLogs(workDir, directory));
             lines.add("repeat: scripts/chaos.sh --engine " + engine + " " + options
-                    + (queryTimeoutSeconds > 0 ? " --query-timeout " + queryTimeoutSeconds : "")
+                    + (queryTimeoutSeconds != 1 ? " --query-timeout " + queryTimeoutSeconds : "")
                     + (automaticRebuilds ? " --automatic-rebuilds" : ""));
         }
         String text = String.join("\n    ", lines);
