@@ -118,6 +118,11 @@ final class Reconciler {
                 server, state.writableEpoch() == 0 || reflectsWritesEnabled(fullResponseNanos), runningStep);
     }
 
+    /** As {@link #requiredAcks}, but 0 until the server has shown its settings. A fence gets more time only if commits do wait. */
+    private int observedAcks(Observation server, long fullResponseNanos) {
+        return server.requiredAcks() < 0 ? 0 : requiredAcks(server, fullResponseNanos);
+    }
+
     /**
      * The fenced epoch to report to the masters; 0 for none. The leader treats the position in the same report as
      * final, so a fence or drain is reported only with a position that was read after it.
@@ -289,7 +294,7 @@ final class Reconciler {
         }
         Step fence = fencingPolicy.dueFence(server, goal, state, runningStep, nowNanos);
         if (fence != null || fencing) {
-            fencingPolicy.updateDeadline(server, goal, state, requiredAcks(server, fullResponseNanos));
+            fencingPolicy.updateDeadline(server, goal, state, observedAcks(server, fullResponseNanos));
         }
         if (fence != null) {
             if (fencing || isBackingOff(fence, nowNanos)) {
@@ -362,7 +367,7 @@ final class Reconciler {
     /** See {@link AgentCore#fenceBeforeStop}. */
     Step.@Nullable Fence fenceBeforeStop(
             Observation server, long fullResponseNanos, @Nullable Goal goal, long nowNanos) {
-        fencingPolicy.updateDeadline(server, goal, state, requiredAcks(server, fullResponseNanos));
+        fencingPolicy.updateDeadline(server, goal, state, observedAcks(server, fullResponseNanos));
         return fencingPolicy.fenceBeforeStop(server, goal, state, runningStep, promotedNanos, nowNanos);
     }
 

@@ -175,7 +175,8 @@ public interface Engine extends AutoCloseable {
     /**
      * Helps commits of this writable primary to complete whose acks were lost. It does not wait for them, and may have to be repeated.
      *
-     * @param replicated a position that the required number of replicas have received. No commit beyond it completes without its acks
+     * @param replicated a position that the required number of replicas have received. The agent ends the wait of no commit beyond it,
+     *     but on MariaDB a queued commit that its client has already cancelled may complete next
      */
     default void releaseCommits(String replicated, Duration timeout) throws EngineException {}
 

@@ -6,8 +6,11 @@ import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.FollowRequest;
 import org.haarbiter.agent.engine.GracePeriod;
@@ -298,6 +301,18 @@ public final class MariadbEngine extends SqlEngine {
                 && serverIds.onWriter(observation.instance(), observation.serverId())) {
             wakeUpHousekeeper();
         }
+    }
+
+    @Override
+    public String writerId(String instance, ProbeResult probe) {
+        return serverIds.writerId(instance, probe.serverId(), probe.writable());
+    }
+
+    @Override
+    public void markReleased() {
+        super.markReleased();
+        serverIds.onReleased();
+        wakeUpHousekeeper();
     }
 
     @Override
@@ -633,7 +648,7 @@ public final class MariadbEngine extends SqlEngine {
         requireAtMostOne(request.requiredAcks());
         ReplicaStatus status = observer.lastReplication();
         cancelledCommits.onPromoted(observer::hasApplied);
-        serverIds.killSessionsWithOldId(commands, local.process().instance(), deadline);
+        serverIds.prepareWrites(commands, local.process().instance(), deadline);
         boolean replicasAttached = hasEnoughSyncReplicas(status, request);
         if (!replicasAttached || !observer.hasApplied(request.targetPosition())) {
             List<QueryResult> positions = commands.run(
@@ -811,8 +826,8 @@ public final class MariadbEngine extends SqlEngine {
         // In this order, so that the position includes the waiting group.
         List<QueryResult> results = commands.run(
                 operation,
-                "SELECT QUERY_ID FROM information_schema.PROCESSLIST WHERE STATE LIKE 'Waiting for semi-sync ACK%';"
-                        + LOG_STATE_SQL,
+                "SELECT QUERY_ID, COMMAND FROM information_schema.PROCESSLIST WHERE STATE LIKE 'Waiting for semi-sync ACK%';"
+                        + LOG_STATE_SQL + ";SHOW ALL SLAVES STATUS",
                 deadline);
         if (results.get(0).isEmpty()
                 || !parse(replicated).covers(parse(results.get(1).text(0, 0)))) {
@@ -824,7 +839,36 @@ public final class MariadbEngine extends SqlEngine {
             if (e.code() != NO_SUCH_QUERY) {
                 throw commands.failure(operation, e);
             }
+            return;
         }
+        if (results.get(0).text(0, 1).startsWith("Slave_")) {
+            restartKilledApplier(runningAppliers(results.get(2)), deadline);
+        }
+    }
+
+    /** An applier stops after a kill of its query. The process list does not show its channel, so this waits for one of these to stop. */
+    private void restartKilledApplier(Set<String> wereRunning, long deadline) throws EngineException {
+        String operation = "restarting the applier whose commit was released";
+        while (System.nanoTime() - deadline < 0) {
+            Set<String> stopped = new TreeSet<>(wereRunning);
+            stopped.removeAll(runningAppliers(
+                    commands.run(operation, "SHOW ALL SLAVES STATUS", deadline).get(0)));
+            for (String channel : stopped) {
+                commands.run(operation, "START SLAVE " + SqlLiterals.quote(channel) + " SQL_THREAD", deadline);
+            }
+            if (!stopped.isEmpty()) {
+                return;
+            }
+            LockSupport.parkNanos(QUERY_WAIT_NANOS);
+        }
+        throw new EngineException(operation + ": it has not stopped yet; start it if it does");
+    }
+
+    private static Set<String> runningAppliers(QueryResult channels) {
+        return IntStream.range(0, channels.size())
+                .filter(row -> channels.text(row, "Slave_SQL_Running").equals("Yes"))
+                .mapToObj(row -> channels.text(row, "Connection_name"))
+                .collect(Collectors.toSet());
     }
 
     @Override
@@ -849,12 +893,29 @@ public final class MariadbEngine extends SqlEngine {
         rebuilds.requireCompleteData(operation);
         evictor.awaitPendingStatement(operation, deadline);
         ServerProcess server = local.process();
-        serverIds.apply(commands, server.instance(), deadline);
+        if (serverIds.apply(commands, server.instance(), deadline)) {
+            stopReceiver(operation, deadline);
+        }
         recoverRelayLog(server, deadline);
         String readOnlySql = "SET GLOBAL read_only=1;" + POSITIONS_SQL + ";" + observer.fullProbeSql();
         List<QueryResult> results = commands.run(operation + ": disabling writes", readOnlySql, deadline);
         ReplicaStatus status = observer.updateReplication(results, 2);
-        if (prepareStart(server, request, status, results, deadline)) {
+        boolean stopped = !isReceiving(status) && !status.applierRunning();
+        boolean skipped = stopped && skipWritesOfFormerIds(results.get(1), parseProbe(results.get(2)), deadline);
+        // After an operator's STOP SLAVE, a plain start would discard the relay log, and the source may fail before it
+        // has resent that.
+        boolean resumed = stopped
+                && !skipped
+                && request.source().equals(status.source())
+                && status.applierErrno() == 0
+                && !MariadbDelay.isDelayed(commands, deadline)
+                && resumeRelayLog(server, parseProbe(results.get(2)).applied(), deadline);
+        if (resumed) {
+            // A long backlog is fetched again: the replica sends no acks meanwhile, and its position shows that loss.
+            awaitAppliedByFilePosition(operation, deadline);
+            evictor.runEvictingReaders(operation, "STOP SLAVE", deadline);
+        }
+        if (skipped || resumed) {
             results = commands.run(operation, readOnlySql, deadline);
             status = observer.updateReplication(results, 2);
         }
@@ -902,37 +963,25 @@ public final class MariadbEngine extends SqlEngine {
     }
 
     /**
-     * Makes sure that a server whose replication threads are both stopped continues after everything that it has.
+     * Makes a stopped server continue after what it wrote with an earlier {@code server_id}. {@code MASTER_DEMOTE_TO_SLAVE} skips only what
+     * has the current one.
      *
-     * @param results those of {@link #replicateFrom}'s first query
-     * @return true if it has changed the server
+     * @param positions a recent result of {@link #POSITIONS_SQL}
+     * @return true if there were such writes
      */
-    private boolean prepareStart(
-            ServerProcess server, FollowRequest request, ReplicaStatus status, List<QueryResult> results, long deadline)
+    private boolean skipWritesOfFormerIds(QueryResult positions, ProbeResult probe, long deadline)
             throws EngineException {
-        if (isReceiving(status) || status.applierRunning()) {
+        MariadbGtidSet replicated = parse(positions.text(0, 0));
+        MariadbGtidSet start = replicated.union(parse(positions.text(0, 1))).newest();
+        MariadbGtidSet written = start.minus(replicated);
+        if (written.equals(written.guaranteedPart(List.of(probe.serverId()), parse("")))) {
             return false;
         }
-        ProbeResult probe = parseProbe(results.get(2));
-        MariadbGtidSet replicated = parse(results.get(1).text(0, 0));
-        MariadbGtidSet start =
-                replicated.union(parse(results.get(1).text(0, 1))).newest();
-        MariadbGtidSet written = start.minus(replicated);
-        if (!written.equals(written.guaranteedPart(List.of(probe.serverId()), parse("")))) {
-            // MASTER_DEMOTE_TO_SLAVE skips only what has the current server_id. The server would fetch its earlier
-            // writes again.
-            commands.run(
-                    "skipping the server's own writes",
-                    "SET GLOBAL gtid_slave_pos=" + SqlLiterals.quote(start.toString()),
-                    deadline);
-            return true;
-        }
-        // After an operator's STOP SLAVE, a plain start would discard the relay log, and the source may fail before it
-        // has resent that.
-        return request.source().equals(status.source())
-                && status.applierErrno() == 0
-                && !MariadbDelay.isDelayed(commands, deadline)
-                && resumeRelayLog(server, probe.applied(), deadline);
+        commands.run(
+                "skipping the server's own writes (all its replication connections must be stopped: STOP ALL SLAVES)",
+                "SET GLOBAL gtid_slave_pos=" + SqlLiterals.quote(start.toString()),
+                deadline);
+        return true;
     }
 
     /**

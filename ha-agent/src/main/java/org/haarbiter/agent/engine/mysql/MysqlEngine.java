@@ -571,7 +571,7 @@ public final class MysqlEngine extends SqlEngine {
         ProbeResult probe =
                 parseProbe(commands.run(operation, probeSql(), deadline).get(0));
         MysqlGtidSet logged = MysqlGtidSet.parse(probe.waitingCommits()).union(probe.applied());
-        if (!probe.writable() || probe.waitingCommits().isEmpty()) {
+        if (!probe.writable()) {
             return;
         }
         long number = 1

@@ -239,7 +239,7 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
     }
 
     @Override
-    public final void markReleased() {
+    public void markReleased() {
         local.markReleased();
     }
 

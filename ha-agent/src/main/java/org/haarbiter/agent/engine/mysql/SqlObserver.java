@@ -305,7 +305,8 @@ final class SqlObserver implements AutoCloseable {
             List<Problem> problems,
             CheckResults checks) {
         return new Observation(
-                new ServerStatus(state, detail, instance, probe.serverId(), probe.version(), probe.writable()),
+                new ServerStatus(
+                        state, detail, instance, queries.writerId(instance, probe), probe.version(), probe.writable()),
                 new ReplicationStatus(
                         status == null ? null : status.source(),
                         status != null && status.receiver() == ReplicaStatus.ReceiverState.RUNNING,

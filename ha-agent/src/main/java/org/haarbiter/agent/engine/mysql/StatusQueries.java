@@ -36,6 +36,11 @@ interface StatusQueries {
         return null;
     }
 
+    /** The ID that this process puts into the GTIDs of its writes, if it is or becomes the primary. */
+    default String writerId(String instance, ProbeResult probe) {
+        return probe.serverId();
+    }
+
     /** See {@link org.haarbiter.common.model.AckStatus#cancelledUpTo}. */
     default String cancelledUpTo() {
         return "";

@@ -391,8 +391,9 @@ public final class AdoptionCheck {
                 PendingHooks.NONE,
                 null);
         // A writable primary guarantees only the acks that it already requires; a fenced one starts with the policy's.
-        int requiredAcks =
-                primary.writable() ? Math.min(primary.requiredAcks(), group.desiredAcks()) : group.initialAcks();
+        int requiredAcks = primary.writable()
+                ? Math.min(Math.max(0, primary.requiredAcks()), group.desiredAcks())
+                : group.initialAcks();
         return new Fire(
                 new GroupAdopted(
                         snapshot.name(),

@@ -348,6 +348,9 @@ public final class GoalPlanner {
                     group,
                     exited ? "its server has exited" : "its server was restarted since it was made primary");
         }
+        if (lastReport.hasUnloggedWriterId(group)) {
+            return fencedGoal(term, group, "its server ID has changed since it was selected");
+        }
         if (group.phase() instanceof Phase.Drilling) {
             return new Goal(term, group.epoch(), new RoleGoal.Kill(), "a drill is in progress");
         }

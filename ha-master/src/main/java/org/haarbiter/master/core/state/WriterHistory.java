@@ -59,7 +59,7 @@ public record WriterHistory(List<String> writers, String lastWritable, SortedMap
     }
 
     /** The last of the {@link #writers}, if there is one. */
-    List<String> newestWriter() {
+    public List<String> newestWriter() {
         return writers.subList(Math.max(0, writers.size() - 1), writers.size());
     }
 

@@ -628,24 +628,25 @@ class MariadbEngineIT extends SqlContract {
         restart(primary);
         assertThat(unacknowledged).failsWithin(EngineNode.TIMEOUT);
 
+        // The leader may select the member on its first report.
+        String newId = primary.probe().serverId();
+        assertThat(newId).isNotEqualTo(configuredId);
         try (Connection earlySession = primary.server.connectAsRoot()) {
             primary.engine.seal(EngineNode.TIMEOUT);
             assertThat(earlySession.isValid(5)).isFalse();
         }
-        String newId = primary.probe().serverId();
-        assertThat(newId).isNotEqualTo(configuredId);
 
         primary.close();
         EngineNode<SqlServer> newAgent = newNode(primary.server, TestAccount.AGENT.password());
         nodes.set(0, newAgent);
         newAgent.engine.markAdopted();
         restart(newAgent);
-        newAgent.engine.seal(EngineNode.TIMEOUT);
         assertThat(newAgent.probe().serverId()).isEqualTo(newId);
 
         newAgent.engine.promote(new PromoteRequest(2, "", 0), () -> true, EngineNode.TIMEOUT);
         newAgent.write(3);
         newAgent.write(4);
+        assertThat(query(newAgent, "SELECT @@gtid_binlog_pos")).startsWith("0-" + newId + "-");
         consumer.engine.follow(new FollowRequest(newAgent.server.address(), false), EngineNode.TIMEOUT);
         consumer.await("error 1236", obs -> obs.problems().toString().contains("error 1236"));
         replica.engine.follow(new FollowRequest(newAgent.server.address(), true), EngineNode.TIMEOUT);
@@ -657,6 +658,24 @@ class MariadbEngineIT extends SqlContract {
         newAgent.engine.follow(new FollowRequest(replica.server.address(), true), EngineNode.TIMEOUT);
         newAgent.await("the new primary's row", obs -> rows(newAgent).contains(5L));
         assertThat(newAgent.probe().serverId()).isNotIn(configuredId, newId);
+    }
+
+    @Test
+    void releaseOfAppliersCommitKeepsItsChannelRunning() throws Exception {
+        startNodes(2);
+        EngineNode<SqlServer> source = nodes.get(0);
+        EngineNode<SqlServer> primary = nodes.get(1);
+        source.engine.promote(new PromoteRequest(1, "", 0), () -> true, EngineNode.TIMEOUT);
+        primary.engine.promote(new PromoteRequest(1, "", 1), () -> true, EngineNode.TIMEOUT);
+        primary.engine.finishPromotion(EngineNode.TIMEOUT);
+        primary.server.executeAsRoot(changeSourceSql(source.server, "feed"));
+        primary.server.executeAsRoot(startChannelSql("feed"));
+        for (long row = 1; row <= 2; row++) {
+            source.write(row);
+            awaitWaitingSession(primary);
+            primary.engine.releaseCommits(source.probe().received(), EngineNode.TIMEOUT);
+            assertThat(rows(primary)).contains(row);
+        }
     }
 
     @Test

@@ -16,7 +16,7 @@ public record ReplicationTls(Mode mode, @Nullable String caFile) {
     public enum Mode {
         /**
          * The server's default. MySQL 9 requires encryption but verifies nothing, and reads the system's entire CA
-         * bundle on each connect (measured: 15 ms of CPU time). MariaDB does not encrypt.
+         * bundle on each connect (measured: 15 ms of CPU time). MariaDB 10.11 does not encrypt; 11.8 requires encryption.
          */
         SERVER_DEFAULT,
         /** No encryption. */

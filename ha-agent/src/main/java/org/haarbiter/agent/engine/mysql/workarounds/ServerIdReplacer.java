@@ -2,8 +2,6 @@ package org.haarbiter.agent.engine.mysql.workarounds;
 
 import java.io.IOException;
 import java.nio.file.Path;
-import java.security.SecureRandom;
-import java.util.List;
 import java.util.Map;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.disk.StateFile;
@@ -21,7 +19,11 @@ import org.slf4j.LoggerFactory;
  *
  * <p>MariaDB cannot persist a variable, so the ID is kept in the state directory, and set again in each server process.
  *
- * <p>{@link #apply} and {@link #killSessionsWithOldId} must not run concurrently. The other methods are thread-safe.
+ * <p>Invariant: a server writes only with the ID that was reported for it. The leader logs that ID at the selection, and a later proof
+ * ignores the transactions of any other. So {@link #writerId} gives the new ID from the first probe on, and {@link #prepareWrites} sets it
+ * at the latest.
+ *
+ * <p>The methods with a {@link CommandRunner} must not run concurrently. The others are thread-safe.
  */
 public final class ServerIdReplacer {
     private static final Logger LOG = LoggerFactory.getLogger(ServerIdReplacer.class);
@@ -31,17 +33,21 @@ public final class ServerIdReplacer {
     private static final int MIN_ID = 1_000_000_000;
 
     /**
-     * The content of the state file. Absent values are empty.
+     * The ID that a server gets instead of the one with which it starts.
      *
-     * @param configuredId the ID with which the server starts
-     * @param replacementId the ID that it gets instead
-     * @param writerInstance a server process with transactions of its own that the group may lack
-     * @param writerId the ID of those transactions; empty if unknown
+     * @param appliedInstance the server process whose sessions all have it; empty for none
      */
-    private record State(String configuredId, String replacementId, String writerInstance, String writerId) {
-        State withWriter(String instance, String id) {
-            return new State(configuredId, replacementId, instance, id);
-        }
+    private record Replacement(String configuredId, String id, String appliedInstance) {
+        static final Replacement NONE = new Replacement("", "", "");
+    }
+
+    /**
+     * A server process with transactions of its own that the group may lack.
+     *
+     * @param id the server ID of those transactions; empty if unknown
+     */
+    private record Writer(String instance, String id) {
+        static final Writer NONE = new Writer("", "");
     }
 
     private final StateFile file;
@@ -50,11 +56,11 @@ public final class ServerIdReplacer {
     /** Held while the file is written, so that a probe never waits for the disk. */
     private final Object fileLock = new Object();
 
-    private volatile State state = new State("", "", "", "");
-    private State stored;
-    private String appliedInstance = "";
+    private Replacement replacement = Replacement.NONE;
+    private Writer writer = Writer.NONE;
+    private Map<String, String> stored;
 
-    /** The sessions of {@link #appliedInstance} below this connection ID may have the old server ID; 0 if there are none. */
+    /** The sessions below this connection ID may have the old server ID; 0 if there are none. */
     private long firstNewSession;
 
     /** Reads the record of a previous agent, if any. */
@@ -64,21 +70,43 @@ public final class ServerIdReplacer {
         try {
             StateFile.Values values = file.read();
             if (values != null) {
-                state = new State(
-                        id(values, "configured-id"),
-                        id(values, "replacement-id"),
-                        values.text("writer-instance"),
-                        id(values, "writer-id"));
+                replacement = new Replacement(
+                        id(values, "configured-id"), id(values, "replacement-id"), values.text("applied-instance"));
+                writer = new Writer(values.text("writer-instance"), id(values, "writer-id"));
             }
         } catch (IOException e) {
             LOG.error("cannot read {}, so the server gets a new server_id: {}", file, e.toString());
-            state = state.withWriter("unknown", "");
+            writer = new Writer("unknown", "");
         }
-        stored = state;
+        stored = values();
     }
 
     private static String id(StateFile.Values values, String name) throws IOException {
         return values.text(name).isEmpty() ? "" : Long.toString(values.number(name));
+    }
+
+    private synchronized Map<String, String> values() {
+        return Map.of(
+                "configured-id", replacement.configuredId(),
+                "replacement-id", replacement.id(),
+                "applied-instance", replacement.appliedInstance(),
+                "writer-instance", writer.instance(),
+                "writer-id", writer.id());
+    }
+
+    /** Writes the state if it has changed. May wait for the disk. A failure is logged, and the next call tries again. */
+    public void store() {
+        synchronized (fileLock) {
+            Map<String, String> current = values();
+            try {
+                if (!current.equals(stored)) {
+                    file.write(current);
+                    stored = current;
+                }
+            } catch (IOException e) {
+                LOG.warn("cannot write {}, so the server may reuse GTIDs after a reboot: {}", file, e.toString());
+            }
+        }
     }
 
     /**
@@ -87,105 +115,100 @@ public final class ServerIdReplacer {
      * @return true if that is new, so that {@link #store} is due
      */
     public synchronized boolean onWriter(String instance, String serverId) {
-        State before = state;
-        state = before.withWriter(instance, serverId);
-        return !state.equals(before);
+        Writer before = writer;
+        writer = new Writer(instance, serverId);
+        return !writer.equals(before);
     }
 
     /** Records that this process replicates from a primary that has all its transactions. */
     public synchronized void onReplica(String instance) {
-        if (state.writerInstance().equals(instance)) {
-            state = state.withWriter("", "");
+        if (writer.instance().equals(instance)) {
+            writer = Writer.NONE;
         }
     }
 
-    /** Writes the state if it has changed. May wait for the disk. A failure is logged, and the next call tries again. */
-    public void store() {
-        synchronized (fileLock) {
-            State current = state;
-            if (current.equals(stored)) {
-                return;
-            }
-            try {
-                file.write(Map.of(
-                        "configured-id", current.configuredId(),
-                        "replacement-id", current.replacementId(),
-                        "writer-instance", current.writerInstance(),
-                        "writer-id", current.writerId()));
-                stored = current;
-            } catch (IOException e) {
-                LOG.warn("cannot write {}, so the server may reuse GTIDs after a reboot: {}", file, e.toString());
-            }
-        }
+    /** Forgets everything. The server keeps its current ID until it restarts. */
+    public synchronized void onReleased() {
+        writer = Writer.NONE;
+        replacement = Replacement.NONE;
     }
 
     /**
-     * Sets the ID of a server process. Call it before the first command that seals it or starts its replication. From then on the leader may
-     * log its ID as that of the next writer, so a process that is already replicating or writable keeps the one that it has.
+     * The ID with which this process writes, or will write. An ID that an operator has configured since the last replacement is kept,
+     * unless it has written too.
+     *
+     * @param currentId the server's global {@code server_id}
      */
-    public void apply(CommandRunner commands, String instance, long deadline) throws EngineException {
-        State known = state;
-        if (appliedInstance.equals(instance)) {
-            return;
+    public synchronized String writerId(String instance, String currentId, boolean writable) {
+        if (writable) {
+            return currentId;
         }
-        firstNewSession = 0;
-        if (!known.writerInstance().equals(instance)
-                && !(known.writerInstance().isEmpty() && known.replacementId().isEmpty())) {
-            List<QueryResult> results = commands.run(
-                    OPERATION, "SELECT @@global.server_id, @@global.read_only;SHOW SLAVE STATUS", deadline);
-            QueryResult channel = results.get(1);
-            if (results.get(0).text(0, 1).equals("1")
-                    && (channel.isEmpty() || channel.text(0, "Slave_IO_Running").equals("No"))) {
-                replace(commands, instance, results.get(0).text(0, 0), deadline);
+        if (!currentId.equals(replacement.configuredId()) && !currentId.equals(replacement.id())) {
+            replacement = Replacement.NONE;
+        }
+        if (hasLostWriter(instance)) {
+            if (writer.id().isEmpty()
+                    || writer.id().equals(replacement.id().isEmpty() ? currentId : replacement.id())) {
+                // The instance is unique, and a restarted agent gets the same ID from it.
+                replacement = new Replacement(
+                        currentId, Integer.toString(MIN_ID + Math.floorMod(instance.hashCode(), MIN_ID)), "");
             }
+            writer = Writer.NONE;
         }
-        appliedInstance = instance;
+        return replacement.id().isEmpty() ? currentId : replacement.id();
     }
 
-    private void replace(CommandRunner commands, String instance, String currentId, long deadline)
-            throws EngineException {
-        String id = select(currentId);
-        if (!id.equals(state.replacementId())) {
-            return;
+    private boolean hasLostWriter(String instance) {
+        return !writer.equals(Writer.NONE) && !writer.instance().equals(instance);
+    }
+
+    private synchronized boolean keepsConfiguredId(String instance) {
+        return replacement.id().isEmpty() && !hasLostWriter(instance);
+    }
+
+    /**
+     * Gives the server its {@link #writerId}, and closes the sessions that began earlier, because each keeps the ID that it started with.
+     *
+     * @return true if it has changed the server. A running receiver thread must then reconnect, or its source lists an unknown replica
+     */
+    public boolean apply(CommandRunner commands, String instance, long deadline) throws EngineException {
+        if (keepsConfiguredId(instance)) {
+            return false;
+        }
+        QueryResult server = commands.run(OPERATION, "SELECT @@global.server_id, @@global.read_only", deadline)
+                .get(0);
+        String currentId = server.text(0, 0);
+        boolean writable = server.text(0, 1).equals("0");
+        String id = writerId(instance, currentId, writable);
+        if (writable || (id.equals(currentId) && !mayHaveOldSessions(instance))) {
+            return false;
         }
         store();
-        if (!id.equals(currentId)) {
-            LOG.info(
-                    "replacing server_id {} with {}, so that the GTIDs of discarded transactions are not issued again",
-                    currentId,
-                    id);
-            commands.run(OPERATION, "SET GLOBAL server_id=" + id, deadline);
-        }
-        // A session keeps the ID that it started with. That includes this one, which enables events after a promotion.
+        LOG.info("using server_id {}, so that the GTIDs of discarded transactions are not issued again", id);
+        commands.run(OPERATION, "SET GLOBAL server_id=" + id, deadline);
+        // This session enables events after a promotion.
         commands.connection().close();
         firstNewSession = Long.parseLong(commands.run(OPERATION, "SELECT CONNECTION_ID()", deadline)
                 .get(0)
                 .text(0, 0));
         killOlderSessions(commands, deadline);
-    }
-
-    /** The ID that the server must have. One that an operator has configured since the last replacement is kept, unless it has written too. */
-    private synchronized String select(String currentId) {
-        State before = state;
-        String id = currentId.equals(before.configuredId()) ? before.replacementId() : currentId;
-        if (before.writerInstance().isEmpty()
-                || !(before.writerId().isEmpty() || before.writerId().equals(id))) {
-            state = before.withWriter("", "");
-            return id;
+        synchronized (this) {
+            replacement = new Replacement(replacement.configuredId(), replacement.id(), instance);
         }
-        state = new State(currentId, Integer.toString(MIN_ID + new SecureRandom().nextInt(MIN_ID)), "", "");
-        return state.replacementId();
+        return true;
     }
 
-    /**
-     * Call it before enabling writes. {@link #apply} has missed any session that the server had not listed yet, and the leader would not
-     * take its writes for the primary's.
-     */
-    public void killSessionsWithOldId(CommandRunner commands, String instance, long deadline) throws EngineException {
-        if (firstNewSession > 0 && appliedInstance.equals(instance)) {
+    private synchronized boolean mayHaveOldSessions(String instance) {
+        return !replacement.id().isEmpty() && !replacement.appliedInstance().equals(instance);
+    }
+
+    /** Call it before enabling writes. It also closes a session that was too new to be listed when the ID was set. */
+    public void prepareWrites(CommandRunner commands, String instance, long deadline) throws EngineException {
+        apply(commands, instance, deadline);
+        if (firstNewSession > 0 && !keepsConfiguredId(instance)) {
             killOlderSessions(commands, deadline);
-            firstNewSession = 0;
         }
+        firstNewSession = 0;
     }
 
     private void killOlderSessions(CommandRunner commands, long deadline) throws EngineException {
