@@ -473,11 +473,15 @@ final class Reconciler {
         if (fencingPolicy.bypassesAcks(server, goal)) {
             return null;
         }
-        if (!writable) {
+        // An operator may have changed it. A promotion restores it.
+        boolean keepsId = primary.writerId().isEmpty()
+                || server.serverId().isEmpty()
+                || server.serverId().equals(primary.writerId());
+        if (!writable || (!keepsId && reflectsWritesEnabled(fullResponseNanos))) {
             // The first full response corrects an unknown number. A promotion would overwrite a drift before the log
             // has it.
             boolean keepsAcks = server.requiredAcks() < 0 || server.requiredAcks() == goal.requiredAcks();
-            if (server.writable() && primary.position().isEmpty() && keepsAcks) {
+            if (server.writable() && primary.position().isEmpty() && keepsAcks && keepsId) {
                 // A new agent on a writable primary, or the same primary in a new epoch: no promotion is needed.
                 onWritesEnabled(goal.epoch(), goal.requiredAcks(), nowNanos);
                 state = state.afterPromotionFinished(goal.epoch());
@@ -485,7 +489,9 @@ final class Reconciler {
             }
             return lease.allows(goal.epoch(), nowNanos)
                     ? new Step.Promote(
-                            goal.epoch(), new PromoteRequest(goal.epoch(), primary.position(), goal.requiredAcks()))
+                            goal.epoch(),
+                            new PromoteRequest(
+                                    goal.epoch(), primary.position(), goal.requiredAcks(), primary.writerId()))
                     : null;
         }
         if (!reflectsWritesEnabled(fullResponseNanos)) {

@@ -310,6 +310,7 @@ final class AgentScenario {
         String position = null;
         String barrier = null;
         String replicated = "";
+        String writerId = "";
         String[] peers = {};
         boolean released = false;
         boolean restart = false;
@@ -330,6 +331,7 @@ final class AgentScenario {
                 case "position" -> position = parts[1].equals("empty") ? "" : parts[1];
                 case "barrier" -> barrier = parts[1];
                 case "replicated" -> replicated = parts[1];
+                case "writer-id" -> writerId = parts[1];
                 case "peers" -> peers = parts[1].split(",");
                 case "peer-lease" -> peerLease = line.yesOrNo(parts[1], parts[0]);
                 case "mib-per-second" -> mibPerSecond = line.number(parts[1], "a bandwidth");
@@ -341,7 +343,7 @@ final class AgentScenario {
                 default ->
                     throw line.error(
                             "unknown setting '" + parts[0] + "' (known: term, epoch, source, up-to, lease,"
-                                    + " required-acks, sends-acks, position, barrier, replicated, peers, peer-lease, released, restart, mib-per-second, to, session)");
+                                    + " required-acks, sends-acks, position, barrier, replicated, writer-id, peers, peer-lease, released, restart, mib-per-second, to, session)");
             }
         }
         if (role == TargetRole.REPLICA && source == null) {
@@ -350,7 +352,8 @@ final class AgentScenario {
         RoleGoal target = switch (role) {
             case OBSERVE -> new RoleGoal.Observe(false);
             case PRIMARY ->
-                new RoleGoal.Primary(targetPosition, lease, requiredAcks, peerList(peers, peerLease), replicated);
+                new RoleGoal.Primary(
+                        targetPosition, lease, requiredAcks, peerList(peers, peerLease), replicated, writerId);
             case REPLICA ->
                 new RoleGoal.Replica(
                         Objects.requireNonNull(source),

@@ -47,12 +47,14 @@ public sealed interface RoleGoal {
      * @param requiredAcks the number of acks that each commit waits for; 0 for none
      * @param peers the members that may extend the lease when no master does
      * @param replicated a position with stalled commits that enough replicas have received, so that they may complete; empty for none
+     * @param writerId the server ID that the log has for the primary's writes; empty if it is unknown, or a running server cannot change it
      */
-    record Primary(String position, long leaseMillis, int requiredAcks, PeerList peers, String replicated)
+    record Primary(
+            String position, long leaseMillis, int requiredAcks, PeerList peers, String replicated, String writerId)
             implements RoleGoal {
-        /** The goal of a primary without stalled commits. */
+        /** A goal without stalled commits, and for any server ID. */
         public Primary(String position, long leaseMillis, int requiredAcks, PeerList peers) {
-            this(position, leaseMillis, requiredAcks, peers, "");
+            this(position, leaseMillis, requiredAcks, peers, "", "");
         }
 
         @Override

@@ -582,7 +582,16 @@ public final class MessageDecoder {
                 nonNegative("goal.primary.lease_millis", message.getLeaseMillis()),
                 (int) nonNegative("goal.primary.required_acks", message.getRequiredAcks()),
                 peers(message.getPeers()),
-                goalPosition("primary.replicated", message.getReplicated()));
+                goalPosition("primary.replicated", message.getReplicated()),
+                writerId(message.getWriterId()));
+    }
+
+    /** The agent puts it into a statement. */
+    private static String writerId(String id) throws WireException {
+        if (id.length() > 10 || !id.chars().allMatch(c -> c >= '0' && c <= '9')) {
+            throw new WireException("goal.primary.writer_id", id.length() + " characters", "up to 10 digits");
+        }
+        return id;
     }
 
     private static RoleGoal replica(GoalMessage.ReplicaMessage message) throws WireException {

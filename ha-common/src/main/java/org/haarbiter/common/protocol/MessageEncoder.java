@@ -462,6 +462,7 @@ public final class MessageEncoder {
                 .setLeaseMillis(primary.leaseMillis())
                 .setRequiredAcks(primary.requiredAcks())
                 .setReplicated(primary.replicated())
+                .setWriterId(primary.writerId())
                 .setPeers(encode(primary.peers()));
     }
 

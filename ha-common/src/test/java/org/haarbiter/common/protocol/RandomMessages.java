@@ -174,7 +174,14 @@ public final class RandomMessages {
                 new PeerList(names().stream().map(n -> new Peer(n, hostPort())).toList(), random.nextBoolean());
         return switch (role) {
             case OBSERVE -> new RoleGoal.Observe(random.nextBoolean());
-            case PRIMARY -> new RoleGoal.Primary(position(kind), count(), random.nextInt(65), peers, position(kind));
+            case PRIMARY ->
+                new RoleGoal.Primary(
+                        position(kind),
+                        count(),
+                        random.nextInt(65),
+                        peers,
+                        position(kind),
+                        Integer.toString(random.nextInt(1_000)));
             case REPLICA ->
                 new RoleGoal.Replica(
                         hostPort(),

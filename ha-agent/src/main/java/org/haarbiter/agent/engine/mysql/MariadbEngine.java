@@ -648,7 +648,7 @@ public final class MariadbEngine extends SqlEngine {
         requireAtMostOne(request.requiredAcks());
         ReplicaStatus status = observer.lastReplication();
         cancelledCommits.onPromoted(observer::hasApplied);
-        serverIds.prepareWrites(commands, local.process().instance(), deadline);
+        serverIds.prepareWrites(commands, local.process().instance(), request.writerId(), deadline);
         boolean replicasAttached = hasEnoughSyncReplicas(status, request);
         if (!replicasAttached || !observer.hasApplied(request.targetPosition())) {
             List<QueryResult> positions = commands.run(
@@ -854,7 +854,11 @@ public final class MariadbEngine extends SqlEngine {
             stopped.removeAll(runningAppliers(
                     commands.run(operation, "SHOW ALL SLAVES STATUS", deadline).get(0)));
             for (String channel : stopped) {
-                commands.run(operation, "START SLAVE " + SqlLiterals.quote(channel) + " SQL_THREAD", deadline);
+                if (externalChannel.restartLater(channel)) {
+                    wakeUpHousekeeper();
+                } else {
+                    commands.run(operation, "START SLAVE " + SqlLiterals.quote(channel) + " SQL_THREAD", deadline);
+                }
             }
             if (!stopped.isEmpty()) {
                 return;
@@ -912,7 +916,12 @@ public final class MariadbEngine extends SqlEngine {
                 && resumeRelayLog(server, parseProbe(results.get(2)).applied(), deadline);
         if (resumed) {
             // A long backlog is fetched again: the replica sends no acks meanwhile, and its position shows that loss.
-            awaitAppliedByFilePosition(operation, deadline);
+            commands.run(
+                    operation,
+                    "SELECT MASTER_GTID_WAIT("
+                            + SqlLiterals.quote(relayRecovery.received().toString()) + ", "
+                            + formatSeconds((deadline - System.nanoTime()) / 2) + ")",
+                    deadline);
             evictor.runEvictingReaders(operation, "STOP SLAVE", deadline);
         }
         if (skipped || resumed) {

@@ -79,12 +79,13 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
     final StallResolver stallResolver;
     final SqlObserver observer;
     final RunningEvents runningEvents;
+    final ExternalChannel externalChannel;
     final SemiSyncDriftDetector driftDetector = new SemiSyncDriftDetector();
 
     private final SqlProbe serverProbe;
     private final BlockedWriteResolver writeResolver;
     private final UnmanagedChannels unmanagedChannels;
-    private final ExternalChannel externalChannel;
+
     private final SourceChecker sourceChecker;
     private final SqlHousekeeper housekeeper;
     private final OriginalsRecorder originals;

@@ -12,8 +12,6 @@ import org.haarbiter.common.model.position.Position;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
-import org.haarbiter.master.core.state.Phase;
-import org.haarbiter.master.core.state.WriterHistory;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -364,19 +362,6 @@ public record ReceivedReport(
         return member != null
                 && report.data().unconfirmedStart()
                 && !report.address().equals(member.address());
-    }
-
-    /**
-     * True if this candidate would write with another server ID than the one that was logged at its selection. No later proof would see
-     * those writes, so it must be selected again.
-     */
-    public boolean hasUnloggedWriterId(Group group) {
-        WriterHistory writers = group.history().writerHistory();
-        return group.phase() instanceof Phase.Promoting
-                && group.protocol().gtidBased()
-                && writers.isKnown()
-                && !report.serverId().isEmpty()
-                && !writers.newestWriter().contains(report.serverId());
     }
 
     /** True if this report of the primary comes from another process than the one that was made primary. */

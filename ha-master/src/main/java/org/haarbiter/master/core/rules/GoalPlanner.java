@@ -348,9 +348,6 @@ public final class GoalPlanner {
                     group,
                     exited ? "its server has exited" : "its server was restarted since it was made primary");
         }
-        if (lastReport.hasUnloggedWriterId(group)) {
-            return fencedGoal(term, group, "its server ID has changed since it was selected");
-        }
         if (group.phase() instanceof Phase.Drilling) {
             return new Goal(term, group.epoch(), new RoleGoal.Kill(), "a drill is in progress");
         }
@@ -366,8 +363,16 @@ public final class GoalPlanner {
                                 : settings.leaseMillis(),
                         requiredAcks,
                         peers(group, reports, settings),
-                        LostAckCheck.replicatedPosition(group, lastReport, reports, settings)),
+                        LostAckCheck.replicatedPosition(group, lastReport, reports, settings),
+                        writerId(group)),
                 "primary of epoch " + group.epoch());
+    }
+
+    /** A proof ignores the transactions of any other server ID, and only MariaDB can change its ID while it runs. */
+    private static String writerId(Group group) {
+        return group.protocol() == ReplicationProtocol.MARIADB
+                ? String.join("", group.history().writerHistory().newestWriter())
+                : "";
     }
 
     /**

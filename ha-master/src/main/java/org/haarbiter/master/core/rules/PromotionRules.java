@@ -1,7 +1,6 @@
 package org.haarbiter.master.core.rules;
 
 import org.haarbiter.master.core.observed.GroupSnapshot;
-import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.Verdict.Block;
 import org.haarbiter.master.core.rules.Verdict.Fire;
 import org.haarbiter.master.core.rules.Verdict.Skip;
@@ -45,10 +44,6 @@ final class PromotionRules {
             return new Skip("no promotion is in progress");
         }
         String failureReason = FailoverInitiator.failureReason(snapshot);
-        ReceivedReport candidate = snapshot.reportOf(group.primary());
-        if (failureReason == null && candidate != null && candidate.hasUnloggedWriterId(group)) {
-            failureReason = "its server ID has changed to " + candidate.report().serverId();
-        }
         String unleasedWriter = failureReason == null ? null : snapshot.unleasedWriter();
         if (unleasedWriter != null) {
             return new Block(unleasedWriter);

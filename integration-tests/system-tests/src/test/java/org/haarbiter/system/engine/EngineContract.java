@@ -259,7 +259,9 @@ abstract class EngineContract<S extends DatabaseServer> {
         assertThat(starting.state()).isIn(ServerState.STARTING, ServerState.RUNNING);
         Observation running = node.awaitState(ServerState.RUNNING);
         assertThat(running.writable()).isFalse();
-        assertThat(running.serverId()).isEqualTo(before.serverId());
+        assertThat(running.serverId().equals(before.serverId()))
+                .as("only a MariaDB primary loses its identity in a crash")
+                .isEqualTo(node.engine.capabilities().protocol() != ReplicationProtocol.MARIADB);
         assertThat(node.exits).isEmpty();
     }
 
@@ -833,7 +835,7 @@ abstract class EngineContract<S extends DatabaseServer> {
         assertThat(rebuilt.problems()).isEmpty();
         assertThat(rebuilt.serverId().equals(before.serverId()))
                 .as("the server keeps its identity")
-                .isEqualTo(oldPrimary.engine.capabilities().protocol() != ReplicationProtocol.MYSQL);
+                .isEqualTo(!oldPrimary.engine.capabilities().protocol().gtidBased());
         assertThat(rebuilt.source()).isNull();
         assertThatThrownBy(() -> oldPrimary.write(3)).isInstanceOf(ClientException.class);
         assertThat(position(oldPrimary, primary.probe().received()).covers(position(oldPrimary, rebuilt.received())))

@@ -596,13 +596,28 @@ class MariadbEngineIT extends SqlContract {
         EngineNode<SqlServer> replica = nodes.get(1);
         replica.server.executeAsRoot("STOP SLAVE SQL_THREAD");
         source.write(2);
+        source.write(3);
         String sourcePosition = source.probe().received();
         replica.await("all received", obs -> obs.received().equals(sourcePosition));
         replica.server.executeAsRoot("STOP SLAVE");
         source.server.kill9();
 
-        replica.engine.follow(new FollowRequest(source.server.address(), true), EngineNode.TIMEOUT);
-        replica.await("the second row", obs -> rows(replica).contains(2L));
+        try (Connection lockHolder = replica.server.connectAsRoot();
+                Statement statement = lockHolder.createStatement()) {
+            statement.execute("LOCK TABLES app.writes READ");
+            // The applier is blocked for a moment.
+            CompletableFuture<Void> unlocked = CompletableFuture.runAsync(() -> {
+                try {
+                    statement.execute("DO SLEEP(0.5)");
+                    statement.execute("UNLOCK TABLES");
+                } catch (SQLException e) {
+                    throw new IllegalStateException(e);
+                }
+            });
+            replica.engine.follow(new FollowRequest(source.server.address(), true), EngineNode.TIMEOUT);
+            assertThat(unlocked).succeedsWithin(EngineNode.TIMEOUT);
+        }
+        assertThat(rows(replica)).containsExactlyInAnyOrder(1L, 2L, 3L);
         assertThat(defaultChannelValue(replica.server, "Using_Gtid")).isEqualTo("Slave_Pos");
     }
 
@@ -676,6 +691,21 @@ class MariadbEngineIT extends SqlContract {
             primary.engine.releaseCommits(source.probe().received(), EngineNode.TIMEOUT);
             assertThat(rows(primary)).contains(row);
         }
+    }
+
+    @Test
+    void promotionRestoresLoggedServerId() throws Exception {
+        startReplicatingPair();
+        EngineNode<SqlServer> primary = nodes.get(0);
+        String loggedId = primary.probe().serverId();
+        primary.server.executeAsRoot("SET GLOBAL server_id=77");
+        primary.await("the other ID", obs -> obs.serverId().equals("77"));
+        try (Connection session = primary.server.connectAsRoot()) {
+            primary.engine.promote(new PromoteRequest(1, "", 0, loggedId), () -> true, EngineNode.TIMEOUT);
+            assertThat(session.isValid(5)).isFalse();
+        }
+        primary.write(2);
+        assertThat(query(primary, "SELECT @@gtid_binlog_pos")).startsWith("0-" + loggedId + "-");
     }
 
     @Test

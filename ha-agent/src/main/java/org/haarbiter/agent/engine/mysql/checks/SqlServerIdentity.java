@@ -30,7 +30,8 @@ record SqlServerIdentity(String serverId, String uuid, String location) {
             return "both have the same server_uuid: stop one, delete auto.cnf in its data directory, and start it";
         }
         return serverId.equals(other.serverId)
-                ? "both have server_id " + serverId + ": SET GLOBAL server_id=N on one, and in its configuration file"
+                ? "both have server_id " + serverId
+                        + ": SET GLOBAL server_id=N on a replica, and in its configuration file"
                 : null;
     }
 }

@@ -61,6 +61,19 @@ public final class ExternalChannel implements AutoCloseable {
     }
 
     /**
+     * Lets {@link #reconcile} start the channel again after the agent itself has stopped it, unless it is suspended.
+     *
+     * @return false if the name is that of another channel
+     */
+    public boolean restartLater(String channel) {
+        if (settings == null || !name.equalsIgnoreCase(channel)) {
+            return false;
+        }
+        started = false;
+        return true;
+    }
+
+    /**
      * Stops the applier, and keeps it stopped until {@link #resume}. After a timeout the server continues with the
      * stop if the statement was sent; otherwise {@link #reconcile} makes up for it.
      */

@@ -19,9 +19,8 @@ import org.slf4j.LoggerFactory;
  *
  * <p>MariaDB cannot persist a variable, so the ID is kept in the state directory, and set again in each server process.
  *
- * <p>Invariant: a server writes only with the ID that was reported for it. The leader logs that ID at the selection, and a later proof
- * ignores the transactions of any other. So {@link #writerId} gives the new ID from the first probe on, and {@link #prepareWrites} sets it
- * at the latest.
+ * <p>Invariant: a primary writes only with the ID that the leader logged at its selection, because a later proof ignores the
+ * transactions of any other. So {@link #writerId} reports the new ID from the first probe on, and {@link #prepareWrites} sets the logged one.
  *
  * <p>The methods with a {@link CommandRunner} must not run concurrently. The others are thread-safe.
  */
@@ -59,6 +58,12 @@ public final class ServerIdReplacer {
     private Replacement replacement = Replacement.NONE;
     private Writer writer = Writer.NONE;
     private Map<String, String> stored;
+
+    /** The server's global {@code server_id} at the last probe. */
+    private volatile String probedId = "";
+
+    /** True from a change of the ID until the older sessions are closed. */
+    private boolean changing;
 
     /** The sessions below this connection ID may have the old server ID; 0 if there are none. */
     private long firstNewSession;
@@ -140,6 +145,7 @@ public final class ServerIdReplacer {
      * @param currentId the server's global {@code server_id}
      */
     public synchronized String writerId(String instance, String currentId, boolean writable) {
+        probedId = currentId;
         if (writable) {
             return currentId;
         }
@@ -172,19 +178,26 @@ public final class ServerIdReplacer {
      * @return true if it has changed the server. A running receiver thread must then reconnect, or its source lists an unknown replica
      */
     public boolean apply(CommandRunner commands, String instance, long deadline) throws EngineException {
-        if (keepsConfiguredId(instance)) {
-            return false;
-        }
+        return !keepsConfiguredId(instance) && apply(commands, instance, "", deadline);
+    }
+
+    private boolean apply(CommandRunner commands, String instance, String loggedId, long deadline)
+            throws EngineException {
         QueryResult server = commands.run(OPERATION, "SELECT @@global.server_id, @@global.read_only", deadline)
                 .get(0);
         String currentId = server.text(0, 0);
         boolean writable = server.text(0, 1).equals("0");
         String id = writerId(instance, currentId, writable);
-        if (writable || (id.equals(currentId) && !mayHaveOldSessions(instance))) {
+        if (!loggedId.isEmpty()) {
+            id = loggedId;
+            dropReplacementUnless(loggedId);
+        }
+        if (id.equals(currentId) && !changing && (writable || !mayHaveOldSessions(instance))) {
             return false;
         }
         store();
-        LOG.info("using server_id {}, so that the GTIDs of discarded transactions are not issued again", id);
+        LOG.info("setting server_id to {} (now {}), and closing the older sessions", id, currentId);
+        changing = true;
         commands.run(OPERATION, "SET GLOBAL server_id=" + id, deadline);
         // This session enables events after a promotion.
         commands.connection().close();
@@ -192,19 +205,37 @@ public final class ServerIdReplacer {
                 .get(0)
                 .text(0, 0));
         killOlderSessions(commands, deadline);
-        synchronized (this) {
+        changing = false;
+        onApplied(instance);
+        return true;
+    }
+
+    private synchronized void dropReplacementUnless(String id) {
+        if (!replacement.id().equals(id)) {
+            replacement = Replacement.NONE;
+        }
+    }
+
+    private synchronized void onApplied(String instance) {
+        if (!replacement.id().isEmpty()) {
             replacement = new Replacement(replacement.configuredId(), replacement.id(), instance);
         }
-        return true;
     }
 
     private synchronized boolean mayHaveOldSessions(String instance) {
         return !replacement.id().isEmpty() && !replacement.appliedInstance().equals(instance);
     }
 
-    /** Call it before enabling writes. It also closes a session that was too new to be listed when the ID was set. */
-    public void prepareWrites(CommandRunner commands, String instance, long deadline) throws EngineException {
-        apply(commands, instance, deadline);
+    /**
+     * Call it before enabling writes. It also closes a session that was too new to be listed when the ID was set.
+     *
+     * @param loggedId the ID that the writes must have; empty for {@link #writerId}
+     */
+    public void prepareWrites(CommandRunner commands, String instance, String loggedId, long deadline)
+            throws EngineException {
+        if (changing || !keepsConfiguredId(instance) || !(loggedId.isEmpty() || loggedId.equals(probedId))) {
+            apply(commands, instance, loggedId, deadline);
+        }
         if (firstNewSession > 0 && !keepsConfiguredId(instance)) {
             killOlderSessions(commands, deadline);
         }
