@@ -2,13 +2,13 @@
 # Installs the servers for the demo, the benchmarks and the integration tests: MySQL, MariaDB, Redis, Elasticsearch, RocketMQ, BIND, Knot DNS,
 # PowerDNS, HAProxy, nginx, Prometheus, Alertmanager, non-Java clients and a few tools for the testkit. Idempotent: installed servers need no network.
 #
-#   scripts/install-servers.sh [mysql] [mysql-8] [mariadb] [postgresql] [redis] [redis-newest] [elasticsearch] [rocketmq] [middleware] [bind] [knot] [powerdns] [haproxy] [nginx] [keepalived] [consul] [prometheus] [browser] [systemd] [clients] [node] [rumur] [containers] [faketime] [dnsperf] [mha]   (default: all but the last four)
+#   scripts/install-servers.sh [mysql] [mysql-8] [mariadb] [mariadb-newest] [postgresql] [redis] [redis-newest] [elasticsearch] [rocketmq] [middleware] [bind] [knot] [powerdns] [haproxy] [nginx] [keepalived] [consul] [prometheus] [browser] [systemd] [clients] [node] [rumur] [containers] [faketime] [dnsperf] [mha]   (default: all but the last four)
 #
 # Existing servers are used: a server named by HA_MYSQLD, HA_MARIADBD, HA_REDIS_SERVER, HA_NAMED, HA_KNOTD, HA_PDNS_SERVER or HA_HAPROXY, or found
 # on PATH, when it is new enough (MySQL 8.0.27, MariaDB 10.11, Redis 7.0, Knot 3.0, PowerDNS 4.3, HAProxy 2.4), and the Elasticsearch 8.0 or newer in the directory HA_ELASTICSEARCH.
-# MySQL, the newest Redis with Valkey, Elasticsearch and RocketMQ go into directories of their own and do not touch the system:
-#   ${HA_SERVERS_DIR:-$HOME/.cache/ha-arbiter}/mysql, .../redis-newest, .../elasticsearch, .../rocketmq
-# The first two come from Debian's unstable suite, through the mirror that this machine's apt already uses (or HA_DEBIAN_MIRROR),
+# MySQL, the newest MariaDB, the newest Redis with Valkey, Elasticsearch and RocketMQ go into directories of their own and do not touch the system:
+#   ${HA_SERVERS_DIR:-$HOME/.cache/ha-arbiter}/mysql, .../mariadb-newest, .../redis-newest, .../elasticsearch, .../rocketmq
+# The first three come from Debian's unstable suite, through the mirror that this machine's apt already uses (or HA_DEBIAN_MIRROR),
 # Elasticsearch and RocketMQ from Maven Central, through the machine's Maven. Elasticsearch is Elastic's test build, without the licensed features.
 # middleware is ZooKeeper, Kafka, gRPC and Dubbo, also from Maven Central, into .../zookeeper, .../kafka, .../grpc and .../dubbo.
 # MariaDB, PostgreSQL, Redis, BIND, Knot, PowerDNS, HAProxy, nginx, keepalived, Prometheus and systemd-nspawn are ordinary Debian packages; so are redis-py, PyMySQL and aiosmtpd.
@@ -55,6 +55,7 @@ mysql_good() { [ -x "$1" ] && ! is_mariadb "$1" && at_least "$(version_of "$1")"
 mysql_80_good() { mysql_good "$1" && [[ $(version_of "$1") == 8.0.* ]]; }
 mysql_84_good() { mysql_good "$1" && [[ $(version_of "$1") == 8.4.* ]]; }
 mariadb_good() { [ -x "$1" ] && is_mariadb "$1" && at_least "$(version_of "$1")" 10.11; }
+new_mariadb_good() { mariadb_good "$1" && at_least "$(version_of "$1")" 11.8; }
 # Redis prints "Redis server v=7.0.15 sha=...", Valkey "Valkey server v=8.0.1 ...".
 redis_good() {
   [ -x "$1" ] && at_least "$("$1" --version 2>/dev/null | sed -nE 's/^(Redis|Valkey) server v=([0-9]+(\.[0-9]+)+).*/\2/p')" 7.0
@@ -100,6 +101,7 @@ needed() {
     MySQL) printf ', MySQL 8.0.27 or newer' ;;
     'MySQL 8.'*) printf ' of that series, 8.0.27 or newer' ;;
     MariaDB) printf ', MariaDB 10.11 or newer' ;;
+    'newest MariaDB') printf ', MariaDB 11.8 or newer' ;;
     Redis) printf ', Redis 7.0 or newer, or Valkey' ;;
     'newest Redis') printf ', Redis 8.0 or newer' ;;
     Valkey) printf ', Valkey' ;;
@@ -190,6 +192,7 @@ unpack_from_sid() {
 variable_of() {
   case $1 in
     MySQL) printf HA_MYSQLD ;;
+    'newest MariaDB') printf HA_NEW_MARIADBD ;;
     Valkey) printf HA_VALKEY_SERVER ;;
     *) printf HA_NEW_REDIS_SERVER ;;
   esac
@@ -247,6 +250,26 @@ install_mysql_8() {
     present "$check" "$variable" "MySQL $series" "$prefix/bin/mysqld" ||
       fail "$prefix/bin/mysqld does not report that it is MySQL $series. Run it with --version to see why."
   done
+}
+
+install_mariadb_newest() {
+  local prefix=$servers_dir/mariadb-newest loader building program
+  present new_mariadb_good HA_NEW_MARIADBD 'newest MariaDB' "$prefix/bin/mariadbd" && return
+  unpack_from_sid 'newest MariaDB' mariadb-newest mariadb-server-core,mariadb-client,mariadb-backup
+  write_wrapper "$building/bin/mariadbd" "$loader" usr/sbin/mariadbd \
+    '--lc-messages-dir="$prefix/usr/share/mariadb" --plugin-dir="$prefix/usr/lib/mysql/plugin"'
+  for program in mariadb mariadb-backup mariadb-binlog mbstream my_print_defaults resolveip; do
+    write_wrapper "$building/bin/$program" "$loader" "usr/bin/$program" ''
+  done
+  # This shell script finds the wrappers and its SQL files below --basedir.
+  ln -s usr/share "$building/share"
+  ln -s bin "$building/sbin"
+  printf '#!/bin/sh\nprefix=$(dirname "$(dirname "$0")")\nexec sh "$prefix/usr/bin/mariadb-install-db" "$@" --basedir="$prefix"\n' >"$building/bin/mariadb-install-db"
+  chmod 755 "$building/bin/mariadb-install-db"
+  rm -rf "$prefix"
+  mv "$building" "$prefix"
+  present new_mariadb_good HA_NEW_MARIADBD 'newest MariaDB' "$prefix/bin/mariadbd" ||
+    fail "$prefix/bin/mariadbd does not report that it is MariaDB 11.8 or newer. Run it with --version to see why."
 }
 
 # Distributions ship a redis-server that is years old, so the engine is also tested on the newest Redis and on Valkey.
@@ -550,11 +573,11 @@ fi
 trap restore_services EXIT
 
 [ "$(uname -s)" = Linux ] || fail "this is $(uname -s); the servers require Linux."
-[ $# -gt 0 ] || set -- mysql mysql-8 mariadb postgresql redis redis-newest elasticsearch rocketmq middleware bind knot powerdns haproxy nginx keepalived consul prometheus browser systemd clients node rumur
+[ $# -gt 0 ] || set -- mysql mysql-8 mariadb mariadb-newest postgresql redis redis-newest elasticsearch rocketmq middleware bind knot powerdns haproxy nginx keepalived consul prometheus browser systemd clients node rumur
 for what in "$@"; do
   case $what in
-    mysql | mysql-8 | mariadb | postgresql | redis | redis-newest | elasticsearch | rocketmq | middleware | bind | knot | powerdns | haproxy | nginx | keepalived | consul | prometheus | browser | systemd | clients | node | rumur | containers | faketime | dnsperf | mha) ;;
-    *) fail "unknown server '$what' (must be mysql, mysql-8, mariadb, postgresql, redis, redis-newest, elasticsearch, rocketmq, middleware, bind, knot, powerdns, haproxy, nginx, keepalived, consul, prometheus, browser, systemd, clients, node, rumur, containers, faketime, dnsperf or mha)." ;;
+    mysql | mysql-8 | mariadb | mariadb-newest | postgresql | redis | redis-newest | elasticsearch | rocketmq | middleware | bind | knot | powerdns | haproxy | nginx | keepalived | consul | prometheus | browser | systemd | clients | node | rumur | containers | faketime | dnsperf | mha) ;;
+    *) fail "unknown server '$what' (must be mysql, mysql-8, mariadb, mariadb-newest, postgresql, redis, redis-newest, elasticsearch, rocketmq, middleware, bind, knot, powerdns, haproxy, nginx, keepalived, consul, prometheus, browser, systemd, clients, node, rumur, containers, faketime, dnsperf or mha)." ;;
   esac
 done
 for what in "$@"; do

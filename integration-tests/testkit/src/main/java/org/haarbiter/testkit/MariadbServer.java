@@ -35,7 +35,8 @@ public final class MariadbServer extends ChildSqlServer {
         this(spec, ServerBinaries.mariadb());
     }
 
-    private MariadbServer(ServerSpec spec, ServerBinaries.Program program) {
+    /** Creates a server of this version without starting it. */
+    public MariadbServer(ServerSpec spec, ServerBinaries.Program program) {
         super(spec, program.path());
         this.program = program;
     }
@@ -131,7 +132,7 @@ public final class MariadbServer extends ChildSqlServer {
         executeAdmin("CHANGE MASTER TO MASTER_HOST='" + source.address().host() + "', MASTER_PORT="
                 + source.address().port() + ", MASTER_USER='" + TestAccount.REPLICATION.user() + "', MASTER_PASSWORD='"
                 + TestAccount.REPLICATION.password() + "', MASTER_USE_GTID=slave_pos, MASTER_CONNECT_RETRY=1,"
-                + " MASTER_HEARTBEAT_PERIOD=0.2");
+                + " MASTER_HEARTBEAT_PERIOD=0.2, MASTER_SSL=0");
     }
 
     @Override

@@ -103,6 +103,19 @@ public final class ServerBinaries {
         return find("mariadb", "HA_MARIADBD", "mariadbd", "--version", 10, 11, true, null);
     }
 
+    /** MariaDB 11.8 or newer, installed alongside the version that {@link #mariadb} finds. */
+    public static Program newestMariadb() {
+        return find(
+                "mariadb-newest",
+                "HA_NEW_MARIADBD",
+                "mariadbd",
+                "--version",
+                11,
+                8,
+                true,
+                directory().resolve("mariadb-newest/bin/mariadbd"));
+    }
+
     /** Redis 7.0 or newer, or Valkey. */
     public static Program redis() {
         return find("redis", "HA_REDIS_SERVER", "redis-server", "--version", 7, 0, false, null);

@@ -102,6 +102,7 @@ final class RealServers implements AssumptionContract.Servers, AutoCloseable {
         ProcessBuilder builder = new ProcessBuilder(
                 program.toString(),
                 "--no-defaults",
+                "--loose-disable-ssl-verify-server-cert",
                 "--socket=" + primary.server.socket(),
                 "--user=" + TestAccount.APPLICATION.user(),
                 "--execute=INSERT INTO app.writes VALUES (" + id + ")");

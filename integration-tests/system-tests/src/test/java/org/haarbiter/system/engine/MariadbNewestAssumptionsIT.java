@@ -1,0 +1,20 @@
+package org.haarbiter.system.engine;
+
+import org.haarbiter.testkit.MariadbServer;
+import org.haarbiter.testkit.ServerBinaries;
+import org.haarbiter.testkit.ServerSpec;
+import org.haarbiter.testkit.SqlServer;
+import org.junit.jupiter.api.Tag;
+
+@Tag("engines")
+class MariadbNewestAssumptionsIT extends RealServerAssumptions {
+    @Override
+    String addressPrefix() {
+        return "127.0.195.";
+    }
+
+    @Override
+    SqlServer newServer(ServerSpec spec) {
+        return new MariadbServer(spec, ServerBinaries.newestMariadb());
+    }
+}
