@@ -240,6 +240,8 @@ public final class ServerIdReplacer {
             killOlderSessions(commands, deadline);
         }
         firstNewSession = 0;
+        // The server may exit before a probe sees it writable.
+        onWriter(instance, "");
     }
 
     private void killOlderSessions(CommandRunner commands, long deadline) throws EngineException {
