@@ -1,7 +1,7 @@
 package org.haarbiter.sim;
 
 /**
- * The only reasons for which the checker lets an acknowledged write disappear. Each quotes the exception in
+ * The reasons for which the checker lets an acknowledged write disappear from a lossless group. Each quotes the exception in
  * {@code docs/explanation/guarantees.md} that it stands for, and {@code ExemptionTest} finds the quote there.
  */
 enum Exemption {

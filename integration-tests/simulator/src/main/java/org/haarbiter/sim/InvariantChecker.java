@@ -1026,7 +1026,9 @@ final class InvariantChecker {
         for (SimServer server : simGroup.servers) {
             boolean replicating = group.members().containsKey(server.name)
                     && group.member(server.name).status() == MembershipStatus.IN_SYNC;
-            if (!replicating && server.firstMissingFrom(simGroup.server(group.primary())) == 0) {
+            // guarantees.md: after a reuse of its GTIDs, a member "needs hactl rebuild" whatever its data is.
+            boolean needsRebuild = world.config.unattended() && group.reusedBeyond(server.name) != null;
+            if (!replicating && !needsRebuild && server.firstMissingFrom(simGroup.server(group.primary())) == 0) {
                 return server.name + " does not replicate, although it has no errant transactions";
             }
             if (replicating

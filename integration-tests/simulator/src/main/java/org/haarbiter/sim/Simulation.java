@@ -326,11 +326,11 @@ public final class Simulation {
         }
     }
 
-    /** Redis forgets its history in a restart. If no member can then be compared, "the group waits for an operator" (guarantees.md). */
+    /** guarantees.md: a Redis primary "that restarts twice before a replica has resynced" is taken for a restored one. */
     private static boolean hasRestartedRedisPrimary(World world, SimGroup group) {
         Group committed = world.committed(group);
         return committed != null
-                && group.server(committed.primary()).restarted
+                && group.server(committed.primary()).restartsWithoutSync >= 2
                 && world.isBlockedBy(group, Rule.SELECT_FAILOVER_CANDIDATE);
     }
 
