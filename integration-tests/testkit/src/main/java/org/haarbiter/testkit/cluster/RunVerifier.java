@@ -107,14 +107,22 @@ public final class RunVerifier {
         List<String> differences = new ArrayList<>();
         for (DatabaseServer server : servers) {
             if (!Polling.becomesTrue(
-                    CATCH_UP_TIMEOUT,
-                    Duration.ofMillis(100),
-                    () -> summary.of(primary).equals(summary.of(server)))) {
+                    CATCH_UP_TIMEOUT, Duration.ofMillis(100), () -> isEqual(summary, primary, server))) {
                 differences.add(server.name() + " has " + summary.of(server) + ", but the primary " + primary.name()
                         + " has " + summary.of(primary));
             }
         }
         return differences;
+    }
+
+    /** The agent of a former primary closes client connections for a while, so a failed read is repeated until the timeout. */
+    private static boolean isEqual(DataSummary summary, DatabaseServer primary, DatabaseServer server) {
+        try {
+            return summary.of(primary).equals(summary.of(server));
+        } catch (IOException e) {
+            System.err.println("comparing " + server.name() + " with its primary: " + e.getMessage());
+            return false;
+        }
     }
 
     /** The switches in one line. */
