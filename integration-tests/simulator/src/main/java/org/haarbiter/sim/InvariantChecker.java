@@ -354,6 +354,11 @@ final class InvariantChecker {
         if (!history.ledger.isGuaranteed(write) || isReplicated(group, write)) {
             return;
         }
+        if (history.unreported.contains(write)
+                && !simGroup(group).server(group.primary()).contains(write)) {
+            // The promotion will exempt it as UNDETECTED_RESTORE.
+            return;
+        }
         // A restored log does not describe the servers, and an operator may accept a loss. No later entry may add to
         // that.
         if ((world.restores == 0 && !history.lossAccepted)
