@@ -35,11 +35,6 @@ public record AckStatus(
         return requiredAcks >= 0 && requiredAcks < acks;
     }
 
-    /** True if fewer replicas are known to be connected than a commit waits for. */
-    public boolean hasTooFewSyncReplicas() {
-        return syncReplicas >= 0 && syncReplicas < requiredAcks;
-    }
-
     /** A copy with these waiting commits. */
     public AckStatus withWaiting(long millis, String commits) {
         return millis == waitingMillis && commits.equals(waitingCommits)

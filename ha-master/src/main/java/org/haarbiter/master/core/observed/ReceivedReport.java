@@ -129,7 +129,7 @@ public record ReceivedReport(
                             arrivedNanos,
                             arrivedNanos,
                             arrivedNanos,
-                            report.ackStatus().hasTooFewSyncReplicas() ? arrivedNanos : Long.MAX_VALUE,
+                            hasTooFewSyncReplicas(report) ? arrivedNanos : Long.MAX_VALUE,
                             arrivedNanos,
                             arrivedNanos,
                             report.receiving() ? arrivedNanos : Long.MAX_VALUE,
@@ -174,7 +174,7 @@ public record ReceivedReport(
                         sameState ? previous.since().stateNanos() : arrivedNanos,
                         sameReceived ? previous.since().receivedNanos() : arrivedNanos,
                         sameApplied && sameInstance ? previous.since().appliedNanos() : arrivedNanos,
-                        report.ackStatus().hasTooFewSyncReplicas()
+                        hasTooFewSyncReplicas(report)
                                 ? sameInstance
                                         ? Math.min(previous.since().acksShortfallNanos(), arrivedNanos)
                                         : arrivedNanos
@@ -274,6 +274,10 @@ public record ReceivedReport(
     /** True if this former primary may have told clients of commits that had no ack, and that the other member lacks. */
     public boolean hasCancelledCommitsMissingFrom(ReceivedReport other) {
         return report.protocol() == other.report.protocol() && !other.received.covers(cancelledUpTo());
+    }
+
+    private static boolean hasTooFewSyncReplicas(MemberReport report) {
+        return report.syncReplicas() < report.requiredAcks();
     }
 
     /**

@@ -31,7 +31,7 @@ final class SemiSyncRules {
         }
         MemberReport report = primary.report();
         long timeoutNanos = Nanos.ofMillis(snapshot.settings().waits().syncReplicaTimeoutMillis());
-        boolean tooFew = report.ackStatus().hasTooFewSyncReplicas();
+        boolean tooFew = report.syncReplicas() >= 0 && report.syncReplicas() < required;
         long shortfallNanos = tooFew ? snapshot.nowNanos() - primary.since().acksShortfallNanos() : 0;
         long waitedNanos = Nanos.ofMillis(Math.max(0, report.waitingMillis()));
         if (!tooFew && waitedNanos == 0) {
