@@ -460,7 +460,10 @@ public record GroupSnapshot(
      */
     public boolean hasReadEndOfStream(ReceivedReport candidate) {
         long lastSeenMillis = candidate.report().sourceLastSeenMillis();
-        return lastSeenMillis >= 0 && candidate.arrivedNanos() - Nanos.ofMillis(lastSeenMillis) > fencedSinceNanos();
+        // The age is that at the probe, which may have been long before the report arrived.
+        return lastSeenMillis >= 0
+                && probedAfter(Long.MIN_VALUE + 1, candidate)
+                && candidate.probedNanos() - Nanos.ofMillis(lastSeenMillis) > fencedSinceNanos();
     }
 
     /**
