@@ -32,6 +32,7 @@ final class SimSearchAgent extends SimPollingAgent {
     private String instance = "";
     private @Nullable HostPort source;
     private boolean sealed;
+    private boolean fenced;
     private Checkpoints checkpoints = new Checkpoints();
 
     SimSearchAgent(SimSearchCluster cluster, StreamSimulation simulation, SeededRandom random) {
@@ -50,6 +51,7 @@ final class SimSearchAgent extends SimPollingAgent {
     @Override
     void start() {
         instance = "";
+        fenced = false;
         checkpoints = new Checkpoints();
         super.start();
     }
@@ -114,9 +116,11 @@ final class SimSearchAgent extends SimPollingAgent {
             cluster.writable = false;
         } else if (step instanceof Step.Seal) {
             sealed = true;
+            cluster.blocked &= fenced;
         } else if (step instanceof Step.Follow follow) {
             cluster.writable = false;
             cluster.blocked = false;
+            fenced = false;
             source = follow.request().source();
             sealed = false;
         } else if (step instanceof Step.Promote promote) {
@@ -139,6 +143,7 @@ final class SimSearchAgent extends SimPollingAgent {
 
     @Override
     void fenceOrKill() {
+        fenced = true;
         if (!cluster.isFrozen()) {
             cluster.writable = false;
             cluster.blocked = true;

@@ -467,7 +467,8 @@ final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodePro
                         writable || !consumerAlive ? applied : checkpoints.ends(),
                         applied,
                         checkpoints.lagMillis(nanos),
-                        checkpoints.endAgeMillis(nanos)),
+                        // Without the end in the report, its age would vouch for a position that is short of it.
+                        consumerAlive || checkpoints.pendingMessages() == 0 ? checkpoints.endAgeMillis(nanos) : -1),
                 new AckStatus(-1, 0, 0),
                 sendsAcks,
                 problems,

@@ -144,6 +144,23 @@ class ElasticsearchEngineIT {
                 // This would be rejected if the aliases had stayed writable.
                 engine.promote(new PromoteRequest(2, "", 0), () -> true, COMMAND_TIMEOUT);
                 await(engine, Observation::writable);
+
+                // A seal keeps this agent's own fence, but not that of a stop hook, which would hold up the stream's
+                // consumer.
+                engine.fence(COMMAND_TIMEOUT, GracePeriod.NONE);
+                await(engine, obs -> !obs.writable());
+                engine.seal(COMMAND_TIMEOUT);
+                assertThat(isReadOnly(node)).isTrue();
+                try (Engine nextAgent = newEngine(node)) {
+                    await(nextAgent, obs -> obs.state() == ServerState.RUNNING);
+                    nextAgent.seal(COMMAND_TIMEOUT);
+                    assertThat(isReadOnly(node)).isFalse();
+                    assertThat(await(nextAgent, Observation::responded).writable())
+                            .isFalse();
+                }
+                await(engine, Observation::responded);
+                engine.promote(new PromoteRequest(3, "", 0), () -> true, COMMAND_TIMEOUT);
+                await(engine, Observation::writable);
                 assertReleases(engine, node);
             }
         }
@@ -250,6 +267,13 @@ class ElasticsearchEngineIT {
                         .isTrue();
             }
         }
+    }
+
+    private static boolean isReadOnly(ElasticsearchNode node) throws IOException {
+        return node.request("GET", "/_cluster/settings?flat_settings=true", "")
+                .body()
+                .toString()
+                .contains("\"cluster.blocks.read_only\":\"true\"");
     }
 
     private static void awaitMismatch(Engine engine, String difference) {
