@@ -4,6 +4,7 @@ import org.haarbiter.agent.engine.EngineCapabilities;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.Leases;
+import org.haarbiter.common.model.RoleGoal;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.TargetRole;
 import org.jspecify.annotations.Nullable;
@@ -181,7 +182,7 @@ final class FencingPolicy {
             case PRIMARY ->
                 writable && !lease.allows(goal.epoch(), nowNanos)
                         ? new Step.Fence(goal.epoch(), "the lease has expired")
-                        : writable && bypassesAcks(server, goal) ? new Step.Fence(goal.epoch(), LOG_BROKEN) : null;
+                        : writable ? fenceUnprovableWrites(server, goal) : null;
             // No client can write during a rebuild, and another fence would only disrupt it.
             case REBUILT ->
                 unfenced && !(runningStep instanceof Step.Rebuild && !server.writable())
@@ -208,6 +209,18 @@ final class FencingPolicy {
             }
             case OBSERVE -> null;
         };
+    }
+
+    /** The fence for a primary whose writes no proof would cover; null for none. The next promotion restores the server ID. */
+    private Step.@Nullable Fence fenceUnprovableWrites(Observation server, Goal goal) {
+        if (bypassesAcks(server, goal)) {
+            return new Step.Fence(goal.epoch(), LOG_BROKEN);
+        }
+        String loggedId = ((RoleGoal.Primary) goal.target()).writerId();
+        return server.writable() && !loggedId.isEmpty() && !server.serverId().equals(loggedId)
+                ? new Step.Fence(
+                        goal.epoch(), "its server ID was changed from " + loggedId + " to " + server.serverId())
+                : null;
     }
 
     /**

@@ -473,15 +473,11 @@ final class Reconciler {
         if (fencingPolicy.bypassesAcks(server, goal)) {
             return null;
         }
-        // An operator may have changed it. A promotion restores it.
-        boolean keepsId = primary.writerId().isEmpty()
-                || server.serverId().isEmpty()
-                || server.serverId().equals(primary.writerId());
-        if (!writable || (!keepsId && reflectsWritesEnabled(fullResponseNanos))) {
+        if (!writable) {
             // The first full response corrects an unknown number. A promotion would overwrite a drift before the log
             // has it.
             boolean keepsAcks = server.requiredAcks() < 0 || server.requiredAcks() == goal.requiredAcks();
-            if (server.writable() && primary.position().isEmpty() && keepsAcks && keepsId) {
+            if (server.writable() && primary.position().isEmpty() && keepsAcks) {
                 // A new agent on a writable primary, or the same primary in a new epoch: no promotion is needed.
                 onWritesEnabled(goal.epoch(), goal.requiredAcks(), nowNanos);
                 state = state.afterPromotionFinished(goal.epoch());

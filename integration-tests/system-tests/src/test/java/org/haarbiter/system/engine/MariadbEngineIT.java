@@ -700,6 +700,7 @@ class MariadbEngineIT extends SqlContract {
         String loggedId = primary.probe().serverId();
         primary.server.executeAsRoot("SET GLOBAL server_id=77");
         primary.await("the other ID", obs -> obs.serverId().equals("77"));
+        fence(primary);
         try (Connection session = primary.server.connectAsRoot()) {
             primary.engine.promote(new PromoteRequest(1, "", 0, loggedId), () -> true, EngineNode.TIMEOUT);
             assertThat(session.isValid(5)).isFalse();

@@ -65,7 +65,10 @@ public final class ServerIdReplacer {
     /** True from a change of the ID until the older sessions are closed. */
     private boolean changing;
 
-    /** The sessions below this connection ID may have the old server ID; 0 if there are none. */
+    /** The process whose ID this agent has changed since its last promotion; empty for none. */
+    private String changedInstance = "";
+
+    /** Its sessions below this connection ID may have the old server ID. */
     private long firstNewSession;
 
     /** Reads the record of a previous agent, if any. */
@@ -192,8 +195,13 @@ public final class ServerIdReplacer {
             id = loggedId;
             dropReplacementUnless(loggedId);
         }
-        if (id.equals(currentId) && !changing && (writable || !mayHaveOldSessions(instance))) {
+        if (id.equals(currentId) && (writable || !(changing || mayHaveOldSessions(instance)))) {
             return false;
+        }
+        if (writable) {
+            // Killing a session that waits for an ack would complete its commit group.
+            throw new EngineException(
+                    OPERATION + " " + currentId + " with " + id + ": the server is writable (must be fenced)");
         }
         store();
         LOG.info("setting server_id to {} (now {}), and closing the older sessions", id, currentId);
@@ -206,6 +214,7 @@ public final class ServerIdReplacer {
                 .text(0, 0));
         killOlderSessions(commands, deadline);
         changing = false;
+        changedInstance = instance;
         onApplied(instance);
         return true;
     }
@@ -236,10 +245,10 @@ public final class ServerIdReplacer {
         if (changing || !keepsConfiguredId(instance) || !(loggedId.isEmpty() || loggedId.equals(probedId))) {
             apply(commands, instance, loggedId, deadline);
         }
-        if (firstNewSession > 0 && !keepsConfiguredId(instance)) {
+        if (changedInstance.equals(instance)) {
             killOlderSessions(commands, deadline);
         }
-        firstNewSession = 0;
+        changedInstance = "";
         // The server may exit before a probe sees it writable.
         onWriter(instance, "");
     }
