@@ -380,7 +380,10 @@ final class Reconciler {
             case OBSERVE, ELECT, ELECT_FORCED, TAKE_OVER -> null;
             // A fenced member is also sealed. Otherwise events from its old source and its own pending commits could
             // make it diverge from the new primary after its position was compared.
-            case FENCED, SEALED -> state.sealedEpoch() == goal.epoch() ? donorStep(goal) : new Step.Seal(goal.epoch());
+            case FENCED, SEALED ->
+                state.sealedEpoch() == goal.epoch()
+                        ? donorStep(goal)
+                        : new Step.Seal(goal.epoch(), goal.role() == TargetRole.SEALED);
             case REBUILT -> rebuildStep(server, goal, (RoleGoal.Rebuild) goal.target(), nowNanos);
             case PRIMARY -> primaryStep(server, fullResponseNanos, goal, (RoleGoal.Primary) goal.target(), nowNanos);
             case DRAINED -> state.fencedEpoch() == goal.epoch() ? null : new Step.Drain(goal.epoch());

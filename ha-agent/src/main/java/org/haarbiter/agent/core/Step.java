@@ -57,8 +57,17 @@ public sealed interface Step {
         }
     }
 
-    /** See {@link org.haarbiter.agent.engine.Engine#seal}. */
-    record Seal(long epoch) implements Step {
+    /**
+     * See {@link org.haarbiter.agent.engine.Engine#seal}.
+     *
+     * @param resumesStream true if the member need not stay fenced, so that {@link org.haarbiter.agent.engine.Engine#resumeStream} follows
+     */
+    record Seal(long epoch, boolean resumesStream) implements Step {
+        /** A seal that leaves a fence in place. */
+        public Seal(long epoch) {
+            this(epoch, false);
+        }
+
         @Override
         public Kind kind() {
             return Kind.SEAL;

@@ -633,7 +633,11 @@ public final class AgentLoop implements AutoCloseable {
             }
             case KILL -> engine.kill();
             case SEAL -> {
-                return engine.seal(timeout);
+                Observation sealed = engine.seal(timeout);
+                if (((Step.Seal) step).resumesStream()) {
+                    engine.resumeStream(timeout);
+                }
+                return sealed;
             }
             case SERVE_REPLICAS -> engine.serveReplicas(timeout);
             case PROMOTE -> engine.promote(((Step.Promote) step).request(), leaseValid, timeout);

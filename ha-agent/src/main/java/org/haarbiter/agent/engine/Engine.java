@@ -151,6 +151,12 @@ public interface Engine extends AutoCloseable {
      */
     void finishPromotion(Duration timeout) throws EngineException;
 
+    /**
+     * Lets the stream's consumer write to a sealed member again after an earlier fence, such as a stop hook's. Otherwise it could not find
+     * the stream's end. Client writes stay disabled.
+     */
+    default void resumeStream(Duration timeout) throws EngineException {}
+
     /** Rejects client writes, allows reads, and replicates from the source. */
     void follow(FollowRequest request, Duration timeout) throws EngineException;
 

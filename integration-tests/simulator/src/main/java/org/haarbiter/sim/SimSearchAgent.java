@@ -32,7 +32,6 @@ final class SimSearchAgent extends SimPollingAgent {
     private String instance = "";
     private @Nullable HostPort source;
     private boolean sealed;
-    private boolean fenced;
     private Checkpoints checkpoints = new Checkpoints();
 
     SimSearchAgent(SimSearchCluster cluster, StreamSimulation simulation, SeededRandom random) {
@@ -51,7 +50,6 @@ final class SimSearchAgent extends SimPollingAgent {
     @Override
     void start() {
         instance = "";
-        fenced = false;
         checkpoints = new Checkpoints();
         super.start();
     }
@@ -114,13 +112,12 @@ final class SimSearchAgent extends SimPollingAgent {
     String execute(Step step) {
         if (step instanceof Step.Drain) {
             cluster.writable = false;
-        } else if (step instanceof Step.Seal) {
+        } else if (step instanceof Step.Seal seal) {
             sealed = true;
-            cluster.blocked &= fenced;
+            cluster.blocked &= !seal.resumesStream();
         } else if (step instanceof Step.Follow follow) {
             cluster.writable = false;
             cluster.blocked = false;
-            fenced = false;
             source = follow.request().source();
             sealed = false;
         } else if (step instanceof Step.Promote promote) {
@@ -143,7 +140,6 @@ final class SimSearchAgent extends SimPollingAgent {
 
     @Override
     void fenceOrKill() {
-        fenced = true;
         if (!cluster.isFrozen()) {
             cluster.writable = false;
             cluster.blocked = true;

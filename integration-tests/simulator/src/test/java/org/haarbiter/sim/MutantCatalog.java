@@ -488,7 +488,7 @@ final class MutantCatalog {
             mutant(
                     "a fenced member is never sealed",
                     agent("Reconciler"),
-                    "case FENCED, SEALED -> state.sealedEpoch() == goal.epoch() ? donorStep(goal) : new Step.Seal(goal.epoch());",
+                    "case FENCED, SEALED -> state.sealedEpoch() == goal.epoch() ? donorStep(goal) : new Step.Seal(goal.epoch(), goal.role() == TargetRole.SEALED);",
                     "case SEALED -> state.sealedEpoch() == goal.epoch() ? donorStep(goal) : new Step.Seal(goal.epoch());\n"
                             + "            case FENCED -> null;",
                     12_000),

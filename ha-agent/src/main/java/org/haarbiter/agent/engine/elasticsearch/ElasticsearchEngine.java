@@ -132,6 +132,11 @@ public final class ElasticsearchEngine implements Engine {
     }
 
     @Override
+    public void resumeStream(Duration timeout) throws EngineException {
+        operations.resumeStream(deadline(timeout));
+    }
+
+    @Override
     public void promote(PromoteRequest request, BooleanSupplier leaseValid, Duration timeout) throws EngineException {
         operations.promote(request, leaseValid, deadline(timeout));
     }

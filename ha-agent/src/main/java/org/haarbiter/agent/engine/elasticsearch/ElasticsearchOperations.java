@@ -59,9 +59,6 @@ final class ElasticsearchOperations {
     private final ElasticsearchHousekeeper housekeeper;
     private final ExitHandler exitHandler;
 
-    /** True from this agent's fence until the cluster is a backup again. A former primary is always fenced before its seal. */
-    private volatile boolean fenced;
-
     ElasticsearchOperations(
             ElasticsearchSettings settings,
             JsonHttpClient client,
@@ -199,7 +196,6 @@ final class ElasticsearchOperations {
     }
 
     void fence(long minDeadline, GracePeriod gracePeriod) throws EngineException {
-        fenced = true;
         ElasticsearchProbe.NodeProcess node = probe.monitor().requireKnown("fencing");
         if (node.process().pollExit() != null) {
             return;
@@ -361,17 +357,24 @@ final class ElasticsearchOperations {
         if (state != null && state.readOnly()) {
             try {
                 awaitInFlightWrites(deadline);
-                if (!fenced) {
-                    // A candidate that a stop hook has fenced. The block would keep its consumer from finding the
-                    // stream's end.
-                    clearReadOnly("resuming the stream", deadline);
-                    setAliasesWritable(settings, client, false, deadline);
-                }
             } catch (HttpClientException e) {
                 throw new EngineException("waiting for in-flight writes: " + e.getMessage(), e);
             }
         }
         probe.markSealed();
+    }
+
+    void resumeStream(long deadline) throws EngineException {
+        String operation = "resuming the stream";
+        requireElected(operation);
+        ElasticsearchClusterState state = probe.cluster();
+        try {
+            if (state != null && state.readOnly()) {
+                clearReadOnly(operation, deadline);
+            }
+        } catch (HttpClientException e) {
+            throw new EngineException(operation + ": " + e.getMessage(), e);
+        }
     }
 
     void promote(PromoteRequest request, BooleanSupplier leaseValid, long deadline) throws EngineException {
@@ -496,7 +499,6 @@ final class ElasticsearchOperations {
         } catch (HttpClientException e) {
             throw new EngineException(operation + ": " + e.getMessage(), e);
         }
-        fenced = false;
         housekeeper.startComparison(request.source());
         probe.setSource(request.source(), request.sendsAcks());
     }

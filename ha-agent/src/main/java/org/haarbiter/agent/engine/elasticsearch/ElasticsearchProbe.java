@@ -527,7 +527,7 @@ final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodePro
 
     @Override
     public long sourceLastSeenMillis(Observation last) {
-        return checkpoints.endAgeMillis(System.nanoTime());
+        return last.sourceLastSeenMillis() < 0 ? -1 : checkpoints.endAgeMillis(System.nanoTime());
     }
 
     @Override

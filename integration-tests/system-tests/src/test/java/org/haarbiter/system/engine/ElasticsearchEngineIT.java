@@ -145,20 +145,14 @@ class ElasticsearchEngineIT {
                 engine.promote(new PromoteRequest(2, "", 0), () -> true, COMMAND_TIMEOUT);
                 await(engine, Observation::writable);
 
-                // A seal keeps this agent's own fence, but not that of a stop hook, which would hold up the stream's
-                // consumer.
+                // A fence holds up the stream's consumer, which a candidate needs.
                 engine.fence(COMMAND_TIMEOUT, GracePeriod.NONE);
                 await(engine, obs -> !obs.writable());
                 engine.seal(COMMAND_TIMEOUT);
                 assertThat(isReadOnly(node)).isTrue();
-                try (Engine nextAgent = newEngine(node)) {
-                    await(nextAgent, obs -> obs.state() == ServerState.RUNNING);
-                    nextAgent.seal(COMMAND_TIMEOUT);
-                    assertThat(isReadOnly(node)).isFalse();
-                    assertThat(await(nextAgent, Observation::responded).writable())
-                            .isFalse();
-                }
-                await(engine, Observation::responded);
+                engine.resumeStream(COMMAND_TIMEOUT);
+                assertThat(isReadOnly(node)).isFalse();
+                assertThat(await(engine, Observation::responded).writable()).isFalse();
                 engine.promote(new PromoteRequest(3, "", 0), () -> true, COMMAND_TIMEOUT);
                 await(engine, Observation::writable);
                 assertReleases(engine, node);

@@ -152,7 +152,9 @@ public final class ServerIdReplacer {
         if (writable) {
             return currentId;
         }
-        if (!currentId.equals(replacement.configuredId()) && !currentId.equals(replacement.id())) {
+        if (!currentId.equals(replacement.configuredId())
+                && !currentId.equals(replacement.id())
+                && !replacement.appliedInstance().equals(instance)) {
             replacement = Replacement.NONE;
         }
         if (hasLostWriter(instance)) {
