@@ -19,6 +19,9 @@ public final class MariadbScheduler {
     /** Turns the scheduler on only if the server is still writable, so that a concurrent fence wins. */
     private static final String FOLLOW_READ_ONLY = "SET GLOBAL event_scheduler=IF(@@global.read_only, 0, 1)";
 
+    /** A fence or a drain has turned the scheduler off by then, or has failed. */
+    private static final long SUSPEND_TIMEOUT_NANOS = 10_000_000_000L;
+
     private final RunningEvents runningEvents;
 
     /** The scheduler was on at the last probe. */
@@ -26,6 +29,8 @@ public final class MariadbScheduler {
 
     /** This agent has turned the scheduler of the current server process off. */
     private volatile boolean suspended;
+
+    private volatile long suspendedNanos;
 
     public MariadbScheduler(RunningEvents runningEvents) {
         this.runningEvents = runningEvents;
@@ -39,6 +44,7 @@ public final class MariadbScheduler {
     /** Records that the agent is about to turn the scheduler off. */
     public void onSuspend() {
         if (enabled) {
+            suspendedNanos = System.nanoTime();
             suspended = true;
         }
     }
@@ -55,13 +61,15 @@ public final class MariadbScheduler {
      */
     public void reconcile(MysqlConnection session, boolean adopted, long deadline, ProblemCollector found)
             throws MysqlException {
+        long startNanos = System.nanoTime();
         List<QueryResult> results = session.run(
                 "SELECT @@global.read_only, @@global.event_scheduler;" + EventScheduler.COUNT_ACTIVE_SQL, deadline);
         boolean primary = results.get(0).text(0, 0).equals("0");
         boolean running = results.get(0).text(0, 1).equals("ON");
         long events = results.get(1).number(0, "COUNT(*)", 0);
         if (primary == running) {
-            if (primary) {
+            // The query may have overtaken the statement that turns the scheduler off.
+            if (primary && startNanos - suspendedNanos > SUSPEND_TIMEOUT_NANOS) {
                 suspended = false;
             }
         } else if (adopted && (running || runningEvents.schedulerRuns() || suspended)) {
