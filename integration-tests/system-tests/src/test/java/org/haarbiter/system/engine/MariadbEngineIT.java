@@ -213,7 +213,14 @@ class MariadbEngineIT extends SqlContract {
 
     @Test
     void largeTransactionGetsTimeForItsTransfer() throws Exception {
-        EngineNode<SqlServer> primary = startPrimaryWithoutReplica();
+        startNodes(1);
+        EngineNode<SqlServer> primary = nodes.get(0);
+        primary.engine.promote(new PromoteRequest(1, "", 0), () -> true, EngineNode.TIMEOUT);
+        primary.await("writable", Observation::writable);
+        // The agent would take a slow first write for one that a lock blocks, and kill the older sessions.
+        primary.write(1);
+        primary.engine.setRequiredAcks(0, 1, EngineNode.TIMEOUT);
+        primary.probe();
         primary.server.executeAsRoot(
                 "SET sql_log_bin=0", "CREATE TABLE app.large (id INT PRIMARY KEY, data MEDIUMBLOB)");
         CompletableFuture<Void> write = CompletableFuture.runAsync(() -> {
