@@ -63,18 +63,11 @@ final class MutantCatalog {
                     "Nanos.ofMillis(lastSeenMillis) > Long.MIN_VALUE;"),
             mutant(
                     SeedRange.ELASTICSEARCH,
-                    "the end of the stream is dated from the first probe that saw the previous checkpoint",
+                    "the end of a stream is dated from the arrival of its report",
                     LOST_WRITE,
-                    engine("elasticsearch/Checkpoints"),
-                    "before.currentNanos(), before.writtenNanos());",
-                    "before.currentNanos(), before.changedNanos());"),
-            mutant(
-                    SeedRange.UNATTENDED,
-                    "unknown required acks count as a drift",
-                    "liveness",
-                    master("observed/ReceivedReport"),
-                    "report.ackStatus().requiresFewerThan(group.requiredAcks());",
-                    "report.ackStatus().requiresFewerThan(group.requiredAcks()) || report.requiredAcks() < 0;"),
+                    master("observed/GroupSnapshot"),
+                    "candidate.probedNanos() - Nanos",
+                    "candidate.arrivedNanos() - Nanos"),
             mutant(
                     SeedRange.UNATTENDED,
                     "commits whose acks were lost are never released",
@@ -86,7 +79,7 @@ final class MutantCatalog {
                     "stalled commits are released although no replica has them",
                     master("rules/LostAckCheck"),
                     List.of("holders >= report.requiredAcks()", "holders >= 0"),
-                    SeedRange.UNATTENDED.firstSeed,
+                    1,
                     2_000),
             mutant(
                     SeedRange.REDIS_CLUSTER,
@@ -565,6 +558,13 @@ final class MutantCatalog {
      * them.
      */
     static final List<Mutant> RARE = List.of(
+            mutant(
+                    SeedRange.UNATTENDED,
+                    "unknown required acks count as a drift",
+                    "liveness",
+                    master("observed/ReceivedReport"),
+                    "report.ackStatus().requiresFewerThan(group.requiredAcks());",
+                    "report.ackStatus().requiresFewerThan(group.requiredAcks()) || report.requiredAcks() < 0;"),
             mutant(
                     "a restarted server is repointed by a goal for the previous process",
                     agent("Reconciler"),
