@@ -311,13 +311,15 @@ public final class MariadbEngine extends SqlEngine {
     @Override
     public void markReleased() {
         super.markReleased();
-        serverIds.onReleased();
-        wakeUpHousekeeper();
+        if (serverIds.onReleased()) {
+            wakeUpHousekeeper();
+        }
     }
 
     @Override
     public void storeState() {
         super.storeState();
+        serverIds.restoreAfterRelease(commands, local.isAdopted(), System.nanoTime() + RELEASE_TIMEOUT_NANOS);
         serverIds.store();
     }
 
