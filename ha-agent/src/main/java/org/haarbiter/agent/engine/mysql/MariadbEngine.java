@@ -311,15 +311,13 @@ public final class MariadbEngine extends SqlEngine {
     @Override
     public void markReleased() {
         super.markReleased();
-        if (serverIds.onReleased()) {
-            wakeUpHousekeeper();
-        }
+        serverIds.onReleased();
+        wakeUpHousekeeper();
     }
 
     @Override
     public void storeState() {
         super.storeState();
-        serverIds.restoreAfterRelease(commands, local.isAdopted(), System.nanoTime() + RELEASE_TIMEOUT_NANOS);
         serverIds.store();
     }
 

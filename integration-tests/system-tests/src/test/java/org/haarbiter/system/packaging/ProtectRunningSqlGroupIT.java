@@ -30,9 +30,9 @@ class ProtectRunningSqlGroupIT {
     /** The gate raises it, because it must pass on a machine of any speed. */
     private static final long MAX_GAP_MILLIS = Long.getLong("tutorial.max-gap-millis", 1_000);
 
-    /** These variables are not settings: the replication positions, and the UUID, which a rebuild replaces. */
+    /** These variables are not settings: the replication positions, and the server's identity, which a crash or a rebuild replaces. */
     private static final String STATE_VARIABLES =
-            "'gtid_binlog_pos', 'gtid_binlog_state', 'gtid_current_pos', 'gtid_slave_pos', 'gtid_executed', 'gtid_purged', 'gtid_owned', 'server_uuid'";
+            "'gtid_binlog_pos', 'gtid_binlog_state', 'gtid_current_pos', 'gtid_slave_pos', 'gtid_executed', 'gtid_purged', 'gtid_owned', 'server_uuid', 'server_id'";
 
     @Test
     @Tag("gate")

@@ -22,7 +22,7 @@ import org.slf4j.LoggerFactory;
  * <p>Invariant: a primary writes only with the ID that the leader logged at its selection, because a later proof ignores the
  * transactions of any other. So {@link #writerId} reports the new ID from the first probe on, and {@link #prepareWrites} sets the logged one.
  *
- * <p>{@link #apply} and {@link #prepareWrites} must not run concurrently. The others are thread-safe.
+ * <p>The methods with a {@link CommandRunner} must not run concurrently. The others are thread-safe.
  */
 public final class ServerIdReplacer {
     private static final Logger LOG = LoggerFactory.getLogger(ServerIdReplacer.class);
@@ -61,9 +61,6 @@ public final class ServerIdReplacer {
 
     /** The server's global {@code server_id} at the last probe. */
     private volatile String probedId = "";
-
-    /** The configured ID of a released server that does not have it yet; empty for none. */
-    private volatile String releasedId = "";
 
     /** True from a change of the ID until the older sessions are closed. */
     private boolean changing;
@@ -138,30 +135,10 @@ public final class ServerIdReplacer {
         }
     }
 
-    /** Forgets everything, except the configured ID for {@link #restoreAfterRelease}. Returns false if there was nothing. */
-    public synchronized boolean onReleased() {
-        boolean changed = !writer.equals(Writer.NONE) || !replacement.equals(Replacement.NONE);
-        if (!replacement.id().isEmpty()) {
-            releasedId = replacement.configuredId();
-        }
+    /** Forgets everything. The server keeps its current ID until it restarts. */
+    public synchronized void onReleased() {
         writer = Writer.NONE;
         replacement = Replacement.NONE;
-        return changed;
-    }
-
-    /** Gives a released server its configured ID back, unless it has been adopted again. A failure is logged, and the next call tries again. */
-    public void restoreAfterRelease(CommandRunner commands, boolean adopted, long deadline) {
-        String id = releasedId;
-        try {
-            if (!id.isEmpty() && !adopted) {
-                commands.run(OPERATION, "SET GLOBAL server_id=" + id, deadline);
-            }
-            if (!id.isEmpty()) {
-                releasedId = "";
-            }
-        } catch (EngineException e) {
-            LOG.warn("cannot restore server_id {}: {}", id, e.getMessage());
-        }
     }
 
     /**
