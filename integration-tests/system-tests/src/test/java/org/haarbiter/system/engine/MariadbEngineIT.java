@@ -717,6 +717,29 @@ class MariadbEngineIT extends SqlContract {
     }
 
     @Test
+    void newAgentClosesSessionsThatAnInterruptedChangeOfTheServerIdLeft() throws Exception {
+        startNodes(1);
+        EngineNode<SqlServer> primary = nodes.get(0);
+        PromoteRequest request = new PromoteRequest(1, "", 0, primary.probe().serverId());
+        fence(primary);
+        primary.server.executeAsRoot(
+                "SET sql_log_bin=0", "SET GLOBAL server_id=77", "REVOKE CONNECTION ADMIN, SUPER ON *.* FROM ha_agent");
+        primary.await("the other ID", obs -> obs.serverId().equals("77"));
+        try (Connection session = primary.server.connectAsRoot()) {
+            assertThatThrownBy(() -> primary.engine.promote(request, () -> true, EngineNode.TIMEOUT))
+                    .hasMessageContaining("not owner of thread");
+            primary.close();
+            primary.server.executeAsRoot("SET sql_log_bin=0", "GRANT CONNECTION ADMIN, SUPER ON *.* TO ha_agent");
+
+            EngineNode<SqlServer> newAgent = newNode(primary.server, TestAccount.AGENT.password());
+            nodes.set(0, newAgent);
+            assertThat(newAgent.probe().serverId()).isEqualTo(request.writerId());
+            newAgent.engine.promote(request, () -> true, EngineNode.TIMEOUT);
+            assertThat(session.isValid(5)).isFalse();
+        }
+    }
+
+    @Test
     void formerPrimaryKeepsItsServerIdAfterSwitchover() throws Exception {
         startReplicatingPair();
         EngineNode<SqlServer> former = nodes.get(0);

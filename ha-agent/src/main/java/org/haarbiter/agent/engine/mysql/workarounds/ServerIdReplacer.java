@@ -62,8 +62,8 @@ public final class ServerIdReplacer {
     /** The server's global {@code server_id} at the last probe. */
     private volatile String probedId = "";
 
-    /** True from a change of the ID until the older sessions are closed. */
-    private boolean changing;
+    /** The process whose ID is being changed, until its older sessions are closed; empty for none. Stored, so that a new agent finishes that. */
+    private volatile String changingInstance = "";
 
     /** The process whose ID this agent has changed since its last promotion; empty for none. */
     private String changedInstance = "";
@@ -81,6 +81,7 @@ public final class ServerIdReplacer {
                 replacement = new Replacement(
                         id(values, "configured-id"), id(values, "replacement-id"), values.text("applied-instance"));
                 writer = new Writer(values.text("writer-instance"), id(values, "writer-id"));
+                changingInstance = values.text("changing-instance");
             }
         } catch (IOException e) {
             LOG.error("cannot read {}, so the server gets a new server_id: {}", file, e.toString());
@@ -95,11 +96,18 @@ public final class ServerIdReplacer {
 
     private synchronized Map<String, String> values() {
         return Map.of(
-                "configured-id", replacement.configuredId(),
-                "replacement-id", replacement.id(),
-                "applied-instance", replacement.appliedInstance(),
-                "writer-instance", writer.instance(),
-                "writer-id", writer.id());
+                "configured-id",
+                replacement.configuredId(),
+                "replacement-id",
+                replacement.id(),
+                "applied-instance",
+                replacement.appliedInstance(),
+                "changing-instance",
+                changingInstance,
+                "writer-instance",
+                writer.instance(),
+                "writer-id",
+                writer.id());
     }
 
     /** Writes the state if it has changed. May wait for the disk. A failure is logged, and the next call tries again. */
@@ -197,7 +205,7 @@ public final class ServerIdReplacer {
             id = loggedId;
             dropReplacementUnless(loggedId);
         }
-        if (id.equals(currentId) && (writable || !(changing || mayHaveOldSessions(instance)))) {
+        if (id.equals(currentId) && (writable || !mayHaveOldSessions(instance))) {
             return false;
         }
         if (writable) {
@@ -205,9 +213,9 @@ public final class ServerIdReplacer {
             throw new EngineException(
                     OPERATION + " " + currentId + " with " + id + ": the server is writable (must be fenced)");
         }
+        changingInstance = instance;
         store();
         LOG.info("setting server_id to {} (now {}), and closing the older sessions", id, currentId);
-        changing = true;
         commands.run(OPERATION, "SET GLOBAL server_id=" + id, deadline);
         // This session enables events after a promotion.
         commands.connection().close();
@@ -215,7 +223,7 @@ public final class ServerIdReplacer {
                 .get(0)
                 .text(0, 0));
         killOlderSessions(commands, deadline);
-        changing = false;
+        changingInstance = "";
         changedInstance = instance;
         onApplied(instance);
         return true;
@@ -234,7 +242,9 @@ public final class ServerIdReplacer {
     }
 
     private synchronized boolean mayHaveOldSessions(String instance) {
-        return !replacement.id().isEmpty() && !replacement.appliedInstance().equals(instance);
+        return changingInstance.equals(instance)
+                || (!replacement.id().isEmpty()
+                        && !replacement.appliedInstance().equals(instance));
     }
 
     /**
@@ -244,7 +254,9 @@ public final class ServerIdReplacer {
      */
     public void prepareWrites(CommandRunner commands, String instance, String loggedId, long deadline)
             throws EngineException {
-        if (changing || !keepsConfiguredId(instance) || !(loggedId.isEmpty() || loggedId.equals(probedId))) {
+        if (mayHaveOldSessions(instance)
+                || !keepsConfiguredId(instance)
+                || !(loggedId.isEmpty() || loggedId.equals(probedId))) {
             apply(commands, instance, loggedId, deadline);
         }
         if (changedInstance.equals(instance)) {
