@@ -30,7 +30,7 @@ public final class MariadbScheduler {
     /** This agent has turned the scheduler of the current server process off. */
     private volatile boolean suspended;
 
-    private volatile long suspendedNanos;
+    private volatile long suspendedNanos = System.nanoTime();
 
     public MariadbScheduler(RunningEvents runningEvents) {
         this.runningEvents = runningEvents;
@@ -42,11 +42,15 @@ public final class MariadbScheduler {
     }
 
     /** Records that the agent is about to turn the scheduler off. */
-    public void onSuspend() {
-        if (enabled) {
-            suspendedNanos = System.nanoTime();
-            suspended = true;
-        }
+    public synchronized void onSuspend() {
+        suspendedNanos = System.nanoTime();
+        suspended |= enabled;
+    }
+
+    /** Records the value of event_scheduler after a change that began at this time. A later suspension may have overtaken it. */
+    private synchronized void onChanged(String value, long startNanos) {
+        onProbe(value);
+        suspended = !enabled || suspendedNanos - startNanos >= 0;
     }
 
     /** Records a server restart, after which the configuration file determines the scheduler's state. */
@@ -73,8 +77,12 @@ public final class MariadbScheduler {
                 suspended = false;
             }
         } else if (adopted && (running || runningEvents.schedulerRuns() || suspended)) {
-            session.run(running ? "SET GLOBAL event_scheduler=0" : FOLLOW_READ_ONLY, deadline);
-            suspended = running;
+            String sql = running ? "SET GLOBAL event_scheduler=0" : FOLLOW_READ_ONLY;
+            onChanged(
+                    session.run(sql + ";SELECT @@global.event_scheduler", deadline)
+                            .get(1)
+                            .text(0, 0),
+                    startNanos);
         } else if (primary && events > 0 && !runningEvents.hasSource()) {
             String message = "event_scheduler is OFF, so " + events + " event(s) do not run on the primary.";
             found.addProblem(
