@@ -99,6 +99,18 @@ record EnforcementState(
                 sealedEpoch, fencedEpoch, 0, writableSinceNanos, promotionFinishedEpoch, false, promotionPending);
     }
 
+    /** The state in which the server must be sealed again. */
+    EnforcementState withoutSeal() {
+        return new EnforcementState(
+                0,
+                fencedEpoch,
+                writableEpoch,
+                writableSinceNanos,
+                promotionFinishedEpoch,
+                leftWritable,
+                enablingWrites);
+    }
+
     EnforcementState afterPromotionFinished(long epoch) {
         return new EnforcementState(
                 sealedEpoch, fencedEpoch, writableEpoch, writableSinceNanos, epoch, leftWritable, enablingWrites);

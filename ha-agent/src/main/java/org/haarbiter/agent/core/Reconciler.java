@@ -538,6 +538,11 @@ final class Reconciler {
         if (step instanceof Step.Promote) {
             confirmableNanos = nowNanos;
         }
+        if (step instanceof Step.Fence && capabilities.protocol().streamed()) {
+            // Even a failed fence may have blocked the stream's consumer, which only Seal and Follow resume.
+            state = state.withoutSeal();
+            lastFollow = null;
+        }
         // The step is retried after a delay if it has no visible effect.
         lastStep = step;
         retryNanos = nowNanos + AgentTimeouts.nanos(timeouts.retryMillis());

@@ -218,11 +218,14 @@ final class AgentScenario {
                     protocol = line.yesOrNo(parts[1], parts[0])
                             ? ReplicationProtocol.REDIS_CLUSTER
                             : ReplicationProtocol.MARIADB;
+                case "stream" ->
+                    protocol =
+                            line.yesOrNo(parts[1], parts[0]) ? ReplicationProtocol.STREAM : ReplicationProtocol.MARIADB;
                 case "history-survives" -> survivesRestart = line.yesOrNo(parts[1], parts[0]);
                 default ->
                     throw line.error("unknown setting '" + parts[0]
                             + "' (known: session, known-epoch, slack, retry, confirm-timeout, eviction,"
-                            + " inherited-lease, complete-instance, history-survives, shard)");
+                            + " inherited-lease, complete-instance, history-survives, shard, stream)");
             }
         }
         start(
