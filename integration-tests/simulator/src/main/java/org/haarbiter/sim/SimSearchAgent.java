@@ -74,7 +74,9 @@ final class SimSearchAgent extends SimPollingAgent {
                         writable ? applied : checkpoints.ends(),
                         applied,
                         0,
-                        checkpoints.endAgeMillis(eventQueue.now())),
+                        !writable || applied.equals(checkpoints.ends())
+                                ? checkpoints.endAgeMillis(eventQueue.now())
+                                : -1),
                 new AckStatus(-1, 0, 0),
                 true,
                 List.of(),

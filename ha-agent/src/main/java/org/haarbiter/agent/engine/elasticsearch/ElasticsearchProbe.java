@@ -447,6 +447,7 @@ final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodePro
         long nanos = System.nanoTime();
         long checkpointAgeMillis = checkpoints.lastSeenMillis(nanos);
         boolean consumerAlive = checkpointAgeMillis >= 0 && checkpointAgeMillis <= CONSUMER_TIMEOUT_MILLIS;
+        boolean reportsEnd = consumerAlive && !writable;
         String applied = checkpoints.applied();
         boolean receiving = source != null && !sealed;
         long term = clusterState.electedNodeId().equals(node.id()) ? Math.max(1, clusterState.term()) : 0;
@@ -464,11 +465,11 @@ final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodePro
                         writable ? null : source,
                         receiving,
                         receiving && consumerAlive,
-                        writable || !consumerAlive ? applied : checkpoints.ends(),
+                        reportsEnd ? checkpoints.ends() : applied,
                         applied,
                         checkpoints.lagMillis(nanos),
                         // Without the end in the report, its age would vouch for a position that is short of it.
-                        consumerAlive || checkpoints.pendingMessages() == 0 ? checkpoints.endAgeMillis(nanos) : -1),
+                        reportsEnd || checkpoints.pendingMessages() == 0 ? checkpoints.endAgeMillis(nanos) : -1),
                 new AckStatus(-1, 0, 0),
                 sendsAcks,
                 problems,
