@@ -459,11 +459,7 @@ public record GroupSnapshot(
      * @param candidate a member of a group with stream positions
      */
     public boolean hasReadEndOfStream(ReceivedReport candidate) {
-        long lastSeenMillis = candidate.report().sourceLastSeenMillis();
-        // The age is that at the probe, which may have been long before the report arrived.
-        return lastSeenMillis >= 0
-                && probedAfter(Long.MIN_VALUE + 1, candidate)
-                && candidate.probedNanos() - Nanos.ofMillis(lastSeenMillis) > fencedSinceNanos();
+        return reportedInCurrentTerm(candidate) && candidate.sawSourceAfter(fencedSinceNanos());
     }
 
     /**

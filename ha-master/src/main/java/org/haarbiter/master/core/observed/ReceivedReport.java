@@ -221,6 +221,15 @@ public record ReceivedReport(
         return new ReceivedReport(report, received, applied, purged, since, arrivedNanos, probedNanos, newData);
     }
 
+    /**
+     * True if the member had contact with its source after this time. The reported age is that at the probe, which may have been long
+     * before the report arrived. Only valid for a report from the current term.
+     */
+    public boolean sawSourceAfter(long nanos) {
+        long ageMillis = report.sourceLastSeenMillis();
+        return ageMillis >= 0 && probedNanos != Long.MIN_VALUE && probedNanos - Nanos.ofMillis(ageMillis) > nanos;
+    }
+
     /** True if a restart has reset the server's position, and its agent knows the previous one. */
     public boolean hasPriorPosition() {
         return !data.isComplete() && !report.data().prior().position().isEmpty();

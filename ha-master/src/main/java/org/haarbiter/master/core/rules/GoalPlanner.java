@@ -363,7 +363,7 @@ public final class GoalPlanner {
                                 : settings.leaseMillis(),
                         requiredAcks,
                         peers(group, reports, settings),
-                        LostAckCheck.replicatedPosition(group, lastReport, reports, settings),
+                        LostAckCheck.replicatedPosition(group, lastReport, reports, term, settings),
                         writerId(group)),
                 "primary of epoch " + group.epoch());
     }

@@ -26,7 +26,11 @@ final class LostAckCheck {
      * Model rule: {@code RELEASE_NEEDS_HOLDERS}.
      */
     static String replicatedPosition(
-            Group group, ReceivedReport primary, Map<String, ReceivedReport> reports, RuleSettings settings) {
+            Group group,
+            ReceivedReport primary,
+            Map<String, ReceivedReport> reports,
+            long term,
+            RuleSettings settings) {
         MemberReport report = primary.report();
         if (report.waitingMillis() < 2L * settings.heartbeatTimeoutMillis()
                 || report.requiredAcks() <= 0
@@ -36,10 +40,11 @@ final class LostAckCheck {
                 || !(group.phase() instanceof Phase.Steady)) {
             return "";
         }
-        // The connection must have worked well after the stall began. In a partition, a release would let MariaDB
-        // complete the
-        // queued commits that their clients have already cancelled, and no replica could then take over.
-        long connectedSinceNanos = primary.arrivedNanos() - Nanos.ofMillis(settings.heartbeatTimeoutMillis()) / 2;
+        // The connection must have worked recently, and well after the stall began. In a partition, a release would
+        // let MariaDB complete queued commits that their clients have cancelled, and no replica could then take over.
+        long timeoutMillis = settings.heartbeatTimeoutMillis();
+        long connectedSinceNanos = primary.arrivedNanos()
+                - Nanos.ofMillis(Math.min(report.waitingMillis() - timeoutMillis * 3 / 2, timeoutMillis));
         Position logged = primary.logged();
         long holders = group.replicas().stream()
                 .filter(replica -> {
@@ -48,6 +53,7 @@ final class LostAckCheck {
                             && lastReport.report().protocol() == group.protocol()
                             && lastReport.data().isValid()
                             && !lastReport.addressDiffers(replica)
+                            && lastReport.report().acceptedTerm() == term
                             && hasReceivedSince(lastReport, connectedSinceNanos)
                             && lastReport.received().covers(logged);
                 })
@@ -58,9 +64,6 @@ final class LostAckCheck {
     /** An idle source sends a heartbeat every 200 ms. */
     private static boolean hasReceivedSince(ReceivedReport replica, long nanos) {
         MemberReport report = replica.report();
-        return report.state() == ServerState.RUNNING
-                && report.receiving()
-                && report.sourceLastSeenMillis() >= 0
-                && replica.arrivedNanos() - Nanos.ofMillis(report.sourceLastSeenMillis()) > nanos;
+        return report.state() == ServerState.RUNNING && report.receiving() && replica.sawSourceAfter(nanos);
     }
 }
