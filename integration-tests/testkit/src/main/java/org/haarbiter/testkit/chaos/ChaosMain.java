@@ -60,7 +60,7 @@ public final class ChaosMain implements Callable<Integer> {
     private List<String> givenEpisodes = new ArrayList<>();
 
     @Option(names = "--query-timeout")
-    private int queryTimeoutSeconds = 1;
+    private @Nullable Integer givenQueryTimeoutSeconds;
 
     @Option(names = "--automatic-rebuilds")
     private boolean automaticRebuilds;
@@ -122,10 +122,11 @@ public final class ChaosMain implements Callable<Integer> {
                 "--sites must be north or south for each of 2 to 4 members, got " + sites + ".");
         require(leader == null || leader.matches("m[123]"), "--leader must be m1, m2 or m3, got '" + leader + "'.");
         require(
-                queryTimeoutSeconds >= 0 && queryTimeoutSeconds < 10,
-                "--query-timeout must be 0 to 9, below the clients' socket timeout, got " + queryTimeoutSeconds + ".");
+                queryTimeoutSeconds() >= 0 && queryTimeoutSeconds() < 10,
+                "--query-timeout must be 0 to 9, below the clients' socket timeout, got " + queryTimeoutSeconds()
+                        + ".");
         require(
-                !engine.equals("redis") || (queryTimeoutSeconds == 1 && !automaticRebuilds),
+                !engine.equals("redis") || (givenQueryTimeoutSeconds == null && !automaticRebuilds),
                 "--query-timeout and --automatic-rebuilds need mysql or mariadb, got redis.");
         List<Episode> given = givenEpisodes.stream().map(this::parse).toList();
         VirtualNetwork.unavailableReason().ifPresent(reason -> require(false, reason));
@@ -135,6 +136,10 @@ public final class ChaosMain implements Callable<Integer> {
                         .takeWhile(next -> System.nanoTime() - deadline < 0)
                         .iterator()
                 : given.iterator();
+    }
+
+    private int queryTimeoutSeconds() {
+        return givenQueryTimeoutSeconds == null ? 1 : givenQueryTimeoutSeconds;
     }
 
     private Episode parse(String text) {
@@ -162,7 +167,7 @@ public final class ChaosMain implements Callable<Integer> {
             EpisodeRunner runner = new EpisodeRunner(
                     clusterFor(episode), episode.faults(), leader, automaticRebuilds || engine.equals("redis"));
             layout = runner.layoutOptions();
-            result = runner.run(episodes * SiteClients.IDS_PER_RUN, queryTimeoutSeconds);
+            result = runner.run(episodes * SiteClients.IDS_PER_RUN, queryTimeoutSeconds());
             consecutiveErrors = 0;
         } catch (IOException | SQLException | ExecutionException | RuntimeException e) {
             StringWriter trace = new StringWriter();
@@ -200,7 +205,7 @@ public final class ChaosMain implements Callable<Integer> {
             result.violations().forEach(violation -> lines.add(violation.toString()));
             lines.add("logs: " + WorkDirectories.saveLogs(workDir, directory));
             lines.add("repeat: scripts/chaos.sh --engine " + engine + " " + options
-                    + (queryTimeoutSeconds != 1 ? " --query-timeout " + queryTimeoutSeconds : "")
+                    + (givenQueryTimeoutSeconds != null ? " --query-timeout " + givenQueryTimeoutSeconds : "")
                     + (automaticRebuilds ? " --automatic-rebuilds" : ""));
         }
         String text = String.join("\n    ", lines);
