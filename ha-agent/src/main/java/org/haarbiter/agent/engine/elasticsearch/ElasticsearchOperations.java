@@ -367,9 +367,9 @@ final class ElasticsearchOperations {
     void resumeStream(long deadline) throws EngineException {
         String operation = "resuming the stream";
         requireElected(operation);
-        ElasticsearchClusterState state = probe.cluster();
         try {
-            if (state != null && state.readOnly()) {
+            // The last probe may predate the block of a fence that timed out.
+            if (fetchState(deadline).readOnly()) {
                 clearReadOnly(operation, deadline);
             }
         } catch (HttpClientException e) {
