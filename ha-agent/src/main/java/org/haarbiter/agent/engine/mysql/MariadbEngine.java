@@ -519,7 +519,8 @@ public final class MariadbEngine extends SqlEngine {
             return "SET GLOBAL read_only=1";
         }
         scheduler.onSuspend();
-        return "SET GLOBAL event_scheduler=0, GLOBAL read_only=1";
+        // Twice, because a check that began earlier may turn it on while read_only waits for locks.
+        return "SET GLOBAL event_scheduler=0, GLOBAL read_only=1, GLOBAL event_scheduler=0";
     }
 
     @Override
@@ -648,6 +649,7 @@ public final class MariadbEngine extends SqlEngine {
         requireAtMostOne(request.requiredAcks());
         ReplicaStatus status = observer.lastReplication();
         cancelledCommits.onPromoted(observer::hasApplied);
+        scheduler.onPromotion();
         serverIds.prepareWrites(commands, local.process().instance(), request.writerId(), deadline);
         boolean replicasAttached = hasEnoughSyncReplicas(status, request);
         if (!replicasAttached || !observer.hasApplied(request.targetPosition())) {

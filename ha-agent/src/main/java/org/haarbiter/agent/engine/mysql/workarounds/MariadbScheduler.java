@@ -30,7 +30,8 @@ public final class MariadbScheduler {
     /** This agent has turned the scheduler of the current server process off. */
     private volatile boolean suspended;
 
-    private volatile long suspendedNanos = System.nanoTime();
+    /** When the last fence or drain began. */
+    private volatile long suspendedNanos = System.nanoTime() - SUSPEND_TIMEOUT_NANOS;
 
     public MariadbScheduler(RunningEvents runningEvents) {
         this.runningEvents = runningEvents;
@@ -47,10 +48,20 @@ public final class MariadbScheduler {
         suspended |= enabled;
     }
 
-    /** Records the value of event_scheduler after a change that began at this time. A later suspension may have overtaken it. */
-    private synchronized void onChanged(String value, long startNanos) {
-        onProbe(value);
-        suspended = !enabled || suspendedNanos - startNanos >= 0;
+    /** Records that the agent is about to enable writes, so that the last fence or drain is over. */
+    public synchronized void onPromotion() {
+        suspendedNanos = System.nanoTime() - SUSPEND_TIMEOUT_NANOS;
+    }
+
+    /** True if a fence or a drain may have been running since this time. The server may then be writable with the scheduler off. */
+    private boolean isSuspending(long sinceNanos) {
+        return sinceNanos - suspendedNanos < SUSPEND_TIMEOUT_NANOS;
+    }
+
+    /** Records the scheduler's state from a statement that began at this time. A fence or a drain may have overtaken it. */
+    private synchronized void onState(boolean running, long startNanos) {
+        enabled = running;
+        suspended = !running || (suspended && isSuspending(startNanos));
     }
 
     /** Records a server restart, after which the configuration file determines the scheduler's state. */
@@ -71,19 +82,18 @@ public final class MariadbScheduler {
         boolean primary = results.get(0).text(0, 0).equals("0");
         boolean running = results.get(0).text(0, 1).equals("ON");
         long events = results.get(1).number(0, "COUNT(*)", 0);
-        if (primary == running) {
-            // The query may have overtaken the statement that turns the scheduler off.
-            if (primary && startNanos - suspendedNanos > SUSPEND_TIMEOUT_NANOS) {
-                suspended = false;
-            }
-        } else if (adopted && (running || runningEvents.schedulerRuns() || suspended)) {
-            String sql = running ? "SET GLOBAL event_scheduler=0" : FOLLOW_READ_ONLY;
-            onChanged(
-                    session.run(sql + ";SELECT @@global.event_scheduler", deadline)
-                            .get(1)
-                            .text(0, 0),
-                    startNanos);
-        } else if (primary && events > 0 && !runningEvents.hasSource()) {
+        if (primary && running) {
+            onState(true, startNanos);
+        } else if (running && adopted) {
+            suspended = true;
+            session.run("SET GLOBAL event_scheduler=0", deadline);
+        } else if (!primary || isSuspending(System.nanoTime())) {
+            return;
+        } else if (adopted && (runningEvents.schedulerRuns() || suspended)) {
+            QueryResult state = session.run(FOLLOW_READ_ONLY + ";SELECT @@global.event_scheduler", deadline)
+                    .get(1);
+            onState(state.text(0, 0).equals("ON"), startNanos);
+        } else if (events > 0 && !runningEvents.hasSource()) {
             String message = "event_scheduler is OFF, so " + events + " event(s) do not run on the primary.";
             found.addProblem(
                     runningEvents.isManaged()
