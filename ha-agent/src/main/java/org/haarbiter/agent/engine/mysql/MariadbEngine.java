@@ -309,6 +309,12 @@ public final class MariadbEngine extends SqlEngine {
     }
 
     @Override
+    void onDrainedShutdown(String instance) {
+        serverIds.onWritesKept(instance);
+        wakeUpHousekeeper();
+    }
+
+    @Override
     public void markReleased() {
         super.markReleased();
         serverIds.onReleased();
@@ -964,7 +970,7 @@ public final class MariadbEngine extends SqlEngine {
                     deadline);
         }
         cancelledCommits.clear();
-        serverIds.onReplica(server.instance());
+        serverIds.onWritesKept(server.instance());
         if (!semiSyncSql.isEmpty()) {
             scheduleChannelRestart();
         }

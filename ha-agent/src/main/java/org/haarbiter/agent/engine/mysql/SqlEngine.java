@@ -91,6 +91,9 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
     private final OriginalsRecorder originals;
     private final SqlPreparer preparer;
 
+    /** The server process that was drained and not promoted since; empty for none. */
+    private volatile String drainedInstance = "";
+
     SqlEngine(MysqlSettings settings, SqlDialect dialect, UnmanagedChannels.Dialect channelDialect) {
         this.serverProbe = new SqlProbe(settings, dialect, this, new ProbeListener());
         this.local = serverProbe.localServer();
@@ -126,7 +129,7 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
                 rebuilds);
         this.runningEvents = new RunningEvents(local);
         this.originals = new OriginalsRecorder(local);
-        this.preparer = new SqlPreparer(local, originals, housekeeper::recheck);
+        this.preparer = new SqlPreparer(local, originals, housekeeper::recheck, this::onShutdown);
         housekeeper.start();
     }
 
@@ -285,6 +288,16 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
     /** Called on the probe thread after every probe, even if the server is down. */
     protected void afterProbe(Observation observation) {}
 
+    private void onShutdown(String instance) {
+        // The stop command may have ended with SIGKILL, but a drain leaves no commit for a crash recovery to remove.
+        if (instance.equals(drainedInstance)) {
+            onDrainedShutdown(instance);
+        }
+    }
+
+    /** Called when an adoption or a release has shut this former primary down after a switchover. Must not block. */
+    void onDrainedShutdown(String instance) {}
+
     final void wakeUpHousekeeper() {
         housekeeper.wakeUp();
     }
@@ -305,6 +318,7 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
             recordOriginals();
             local.monitor().writability().beginEnablingWrites();
             try {
+                drainedInstance = "";
                 enableWrites(request, leaseValid, timeout);
                 externalChannel.resume();
                 stallResolver.onPromoted();
@@ -404,11 +418,13 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
         boolean drained = false;
         try {
             // First, so that the position is final and clients do not wait for the stop.
-            externalChannel.suspend(local.process(), deadline);
+            ServerProcess server = local.process();
+            externalChannel.suspend(server, deadline);
             // A failed drain enables writes again.
             local.monitor().writability().beginEnablingWrites();
             try {
                 Observation observation = drainWrites(deadline);
+                drainedInstance = server.instance();
                 drained = true;
                 return observation;
             } finally {

@@ -84,15 +84,17 @@ final class ServerRestart {
                         .collect(Collectors.joining("\n")));
     }
 
-    /** Stops the server if it runs. The caller has held {@link LocalServer#shutdownLock} since {@link #prepare}. */
-    void stop() throws EngineException {
-        if (local.isRunning()) {
-            LOG.info("changing the server: restarting it");
-            local.settings().rebuild().commands().stop(deadline);
-            while (local.isRunning()) {
-                OnlineChanges.pause("the server has stopped", deadline);
-            }
+    /** Stops the server; false if it did not run. The caller has held {@link LocalServer#shutdownLock} since {@link #prepare}. */
+    boolean stop() throws EngineException {
+        if (!local.isRunning()) {
+            return false;
         }
+        LOG.info("changing the server: restarting it");
+        local.settings().rebuild().commands().stop(deadline);
+        while (local.isRunning()) {
+            OnlineChanges.pause("the server has stopped", deadline);
+        }
+        return true;
     }
 
     /** Starts the server, and returns a session that the caller closes. */

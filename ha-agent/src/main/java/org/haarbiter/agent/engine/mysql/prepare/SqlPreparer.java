@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.ServerCommands;
@@ -31,18 +32,25 @@ public final class SqlPreparer implements ServerPreparer {
     private final OriginalsRecorder originals;
     private final ServerCommands commands;
     private final Runnable onChange;
+    private final Consumer<String> onShutdown;
     private final UnloggedGtids unloggedGtids;
 
     private interface Task {
         void run(SqlServerState server, MysqlConnection session, long deadline) throws EngineException, MysqlException;
     }
 
-    /** Creates a preparer that calls {@code onChange}, which must not block, when earlier checks of the server are outdated. */
-    public SqlPreparer(LocalServer local, OriginalsRecorder originals, Runnable onChange) {
+    /**
+     * Creates a preparer. Neither callback may block.
+     *
+     * @param onChange called when earlier checks of the server are outdated
+     * @param onShutdown called with the instance of a read-only server that this preparer has shut down
+     */
+    public SqlPreparer(LocalServer local, OriginalsRecorder originals, Runnable onChange, Consumer<String> onShutdown) {
         this.local = local;
         this.originals = originals;
         this.commands = local.settings().rebuild().commands();
         this.onChange = onChange;
+        this.onShutdown = onShutdown;
         this.unloggedGtids = new UnloggedGtids(local.settings().rebuild().stateDirectory());
     }
 
@@ -277,6 +285,7 @@ public final class SqlPreparer implements ServerPreparer {
         // A failover may have promoted the server by now. The lock prevents that between the next check and the stop.
         local.shutdownLock().lock();
         try {
+            String instance = configured ? local.process().instance() : "";
             if (configured) {
                 withServer(operation, timeout, (server, session, deadline) -> {
                     originals.recordAll(server, session, deadline);
@@ -287,7 +296,9 @@ public final class SqlPreparer implements ServerPreparer {
                             deadline);
                 });
             }
-            restart.stop();
+            if (restart.stop()) {
+                onShutdown.accept(instance);
+            }
         } finally {
             local.shutdownLock().unlock();
         }

@@ -136,8 +136,11 @@ public final class ServerIdReplacer {
         return !writer.equals(before);
     }
 
-    /** Records that this process replicates from a primary that has all its transactions. */
-    public synchronized void onReplica(String instance) {
+    /**
+     * Records that no crash recovery will remove this process's transactions: it replicates from a primary that has them all, or the agent
+     * has drained it and shut it down.
+     */
+    public synchronized void onWritesKept(String instance) {
         if (writer.instance().equals(instance)) {
             writer = Writer.NONE;
         }
