@@ -111,10 +111,18 @@ class SqlAdoptionIT {
         List<Map<String, String>> before = snapshots();
         try (StickyWriter writer = startAgentsAndWriter()) {
             transition("adopt", writer);
+            SqlServer crashed = awaitSteady();
             failOver(writer);
             transition("release", writer);
+            // Its open sessions have the ID that replaced the configured one, so the release must keep that.
+            String configuredId = before.get(servers.indexOf(crashed))
+                    .put("server_id", crashed.queryAsRoot("SELECT @@global.server_id"));
             assertRestored(before);
             assertNothingLost(writer, primary());
+            assertThat(crashed.queryAsRoot("SELECT @@global.server_id")).isNotEqualTo(configuredId);
+            crashed.restart();
+            crashed.awaitReady(TIMEOUT);
+            assertThat(crashed.queryAsRoot("SELECT @@global.server_id")).isEqualTo(configuredId);
         }
     }
 
