@@ -24,6 +24,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.LockSupport;
@@ -1156,6 +1157,22 @@ abstract class SqlContract extends EngineContract<SqlServer> {
             primary.await("the original max_connections", obs -> !hasProblem(obs, ProblemCode.MAX_CONNECTIONS_RAISED));
         } finally {
             clients.shutdownNow();
+        }
+    }
+
+    @Test
+    void slowFirstStatementAfterPromotionIsNotKilled() throws Exception {
+        startNodes(1);
+        EngineNode<SqlServer> node = nodes.get(0);
+        try (Connection session = node.server.connectAsRoot();
+                Statement statement = session.createStatement()) {
+            node.engine.promote(new PromoteRequest(1, "", 0), () -> true, EngineNode.TIMEOUT);
+            node.await("a probe of the primary", Observation::writable);
+            FutureTask<Boolean> slow = new FutureTask<>(() -> statement.execute("DO SLEEP(4)"));
+            new Thread(slow).start();
+            node.await("the statement's end", obs -> slow.isDone());
+            slow.get();
+            assertThat(session.isValid(5)).isTrue();
         }
     }
 

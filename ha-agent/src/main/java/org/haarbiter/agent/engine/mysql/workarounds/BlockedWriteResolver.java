@@ -254,12 +254,12 @@ public final class BlockedWriteResolver {
     }
 
     /**
-     * The sessions from before the promotion, if a statement that began after it has waited for a second; otherwise none.
+     * The sessions from before the promotion, if another session's statement that began after it has run for a second; otherwise none.
      *
      * @param elapsedSeconds the time since the promotion
      */
     private List<Long> findBlockingSessions(QueryResult sessions, long maxOldSessionId, long elapsedSeconds) {
-        boolean statementBlocked = false;
+        List<Long> slowSessions = new ArrayList<>();
         List<Long> oldSessions = new ArrayList<>();
         for (int i = 0; i < sessions.size(); i++) {
             if (!isClient(sessions, i)) {
@@ -267,12 +267,18 @@ public final class BlockedWriteResolver {
             }
             String command = sessions.text(i, "COMMAND");
             long time = sessions.number(i, "TIME", 0);
-            statementBlocked |= command.equals("Query") && time >= 1 && time <= elapsedSeconds;
             long session = sessions.number(i, "ID", Long.MAX_VALUE);
+            if (command.equals("Query") && time >= 1 && time <= elapsedSeconds) {
+                slowSessions.add(session);
+            }
             if (session <= maxOldSessionId && oldSessions.size() < MAX_KILL_BATCH) {
                 oldSessions.add(session);
             }
         }
-        return statementBlocked ? oldSessions : List.of();
+        if (slowSessions.size() == 1) {
+            // A session does not wait for its own lock, and its write may only be slow.
+            oldSessions.removeAll(slowSessions);
+        }
+        return slowSessions.isEmpty() ? List.of() : oldSessions;
     }
 }
