@@ -415,13 +415,17 @@ public final class MariadbEngine extends SqlEngine {
             }
         }
         if (controlsScheduler) {
-            scheduler.onSuspend();
-            fences.attempt(
-                    "stopping the event scheduler",
-                    false,
-                    target,
-                    "SET GLOBAL event_scheduler=0",
-                    start + FENCE_TIMEOUT_NANOS);
+            scheduler.beginSuspension();
+            try {
+                fences.attempt(
+                        "stopping the event scheduler",
+                        false,
+                        target,
+                        "SET GLOBAL event_scheduler=0",
+                        start + FENCE_TIMEOUT_NANOS);
+            } finally {
+                scheduler.endSuspension();
+            }
         }
         if (readOnly || target.pollExit() != null) {
             LOG.info("fenced in {} us, {} connections reset", (System.nanoTime() - start) / 1_000, resetCount);
@@ -519,12 +523,25 @@ public final class MariadbEngine extends SqlEngine {
     }
 
     @Override
+    @Nullable
+    Observation drainWrites(ServerProcess server, long deadline) throws EngineException {
+        if (!controlsScheduler) {
+            return super.drainWrites(server, deadline);
+        }
+        scheduler.beginSuspension();
+        try {
+            return super.drainWrites(server, deadline);
+        } finally {
+            scheduler.endSuspension();
+        }
+    }
+
+    @Override
     String readOnlySql() {
         // An event whose definer can bypass read_only would keep writing.
         if (!controlsScheduler) {
             return "SET GLOBAL read_only=1";
         }
-        scheduler.onSuspend();
         // Twice, because a check that began earlier may turn it on while read_only waits for locks.
         return "SET GLOBAL event_scheduler=0, GLOBAL read_only=1, GLOBAL event_scheduler=0";
     }
@@ -655,7 +672,6 @@ public final class MariadbEngine extends SqlEngine {
         requireAtMostOne(request.requiredAcks());
         ReplicaStatus status = observer.lastReplication();
         cancelledCommits.onPromoted(observer::hasApplied);
-        scheduler.onPromotion();
         serverIds.prepareWrites(commands, local.process().instance(), request.writerId(), deadline);
         boolean replicasAttached = hasEnoughSyncReplicas(status, request);
         if (!replicasAttached || !observer.hasApplied(request.targetPosition())) {

@@ -423,7 +423,7 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
             // A failed drain enables writes again.
             local.monitor().writability().beginEnablingWrites();
             try {
-                Observation observation = drainWrites(deadline);
+                Observation observation = drainWrites(server, deadline);
                 drainedInstance = server.instance();
                 drained = true;
                 return observation;
@@ -443,9 +443,9 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
      * Disables writes and reads the position in one request. All clients wait for both steps, and a second request
      * would add scheduling delay for the server's and the agent's threads.
      */
-    private @Nullable Observation drainWrites(long deadline) throws EngineException {
+    @Nullable
+    Observation drainWrites(ServerProcess server, long deadline) throws EngineException {
         String operation = "draining writes for a switchover";
-        ServerProcess server = local.process();
         try {
             return observer.toObservation(
                     server,

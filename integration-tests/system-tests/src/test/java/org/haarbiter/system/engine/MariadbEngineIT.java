@@ -471,6 +471,24 @@ class MariadbEngineIT extends SqlContract {
     }
 
     @Test
+    void failedDrainReenablesEventScheduler() throws Exception {
+        startNodes(1);
+        EngineNode<SqlServer> node = nodes.get(0);
+        node.engine.promote(new PromoteRequest(1, "", 0), () -> true, EngineNode.TIMEOUT);
+        node.server.executeAsRoot("SET GLOBAL event_scheduler=ON");
+        node.await("the first checks", obs -> !obs.checks().config().equals(ConfigSnapshot.UNKNOWN));
+
+        try (AutoCloseable blocker = blockDrain(node.server)) {
+            assertThat(blocker).isNotNull();
+            assertThatThrownBy(() -> node.engine.drain(Duration.ofMillis(300))).isInstanceOf(EngineException.class);
+        }
+
+        node.await(
+                "the scheduler",
+                obs -> query(node, "SELECT @@global.event_scheduler").equals("ON"));
+    }
+
+    @Test
     void localStatementsDoNotStopReplicationButLocalWritesDo() throws Exception {
         startReplicatingPair();
         EngineNode<SqlServer> source = nodes.get(0);

@@ -19,9 +19,6 @@ public final class MariadbScheduler {
     /** Turns the scheduler on only if the server is still writable, so that a concurrent fence wins. */
     private static final String FOLLOW_READ_ONLY = "SET GLOBAL event_scheduler=IF(@@global.read_only, 0, 1)";
 
-    /** A fence or a drain has turned the scheduler off by then, or has failed. */
-    private static final long SUSPEND_TIMEOUT_NANOS = 10_000_000_000L;
-
     private final RunningEvents runningEvents;
 
     /** The scheduler was on at the last probe. */
@@ -30,8 +27,11 @@ public final class MariadbScheduler {
     /** This agent has turned the scheduler of the current server process off. */
     private volatile boolean suspended;
 
-    /** When the last fence or drain began. */
-    private volatile long suspendedNanos = System.nanoTime() - SUSPEND_TIMEOUT_NANOS;
+    /** The number of fences and drains that are turning the scheduler off. The server may be writable meanwhile. */
+    private int activeSuspensions;
+
+    /** The number of those that have ended. */
+    private long endedSuspensions;
 
     public MariadbScheduler(RunningEvents runningEvents) {
         this.runningEvents = runningEvents;
@@ -42,26 +42,31 @@ public final class MariadbScheduler {
         enabled = value.equals("ON");
     }
 
-    /** Records that the agent is about to turn the scheduler off. */
-    public synchronized void onSuspend() {
-        suspendedNanos = System.nanoTime();
+    /** Records that a fence or a drain is about to turn the scheduler off. Must be followed by {@link #endSuspension}. */
+    public synchronized void beginSuspension() {
+        activeSuspensions++;
         suspended |= enabled;
     }
 
-    /** Records that the agent is about to enable writes, so that the last fence or drain is over. */
-    public synchronized void onPromotion() {
-        suspendedNanos = System.nanoTime() - SUSPEND_TIMEOUT_NANOS;
+    /** Records that the fence or drain has succeeded or failed. The next check turns the scheduler on if the server is writable. */
+    public synchronized void endSuspension() {
+        activeSuspensions--;
+        endedSuspensions++;
     }
 
-    /** True if a fence or a drain may have been running since this time. The server may then be writable with the scheduler off. */
-    private boolean isSuspending(long sinceNanos) {
-        return sinceNanos - suspendedNanos < SUSPEND_TIMEOUT_NANOS;
+    private synchronized long endedSuspensions() {
+        return endedSuspensions;
     }
 
-    /** Records the scheduler's state from a statement that began at this time. A fence or a drain may have overtaken it. */
-    private synchronized void onState(boolean running, long startNanos) {
+    /** True if a fence or a drain has run since {@link #endedSuspensions} had this value, so that a result from that time may be stale. */
+    private synchronized boolean isOvertaken(long ended) {
+        return activeSuspensions > 0 || endedSuspensions != ended;
+    }
+
+    /** Records the scheduler's state from a check that began when {@link #endedSuspensions} had this value. */
+    private synchronized void onState(boolean running, long ended) {
         enabled = running;
-        suspended = !running || (suspended && isSuspending(startNanos));
+        suspended = !running || isOvertaken(ended);
     }
 
     /** Records a server restart, after which the configuration file determines the scheduler's state. */
@@ -76,23 +81,23 @@ public final class MariadbScheduler {
      */
     public void reconcile(MysqlConnection session, boolean adopted, long deadline, ProblemCollector found)
             throws MysqlException {
-        long startNanos = System.nanoTime();
+        long ended = endedSuspensions();
         List<QueryResult> results = session.run(
                 "SELECT @@global.read_only, @@global.event_scheduler;" + EventScheduler.COUNT_ACTIVE_SQL, deadline);
         boolean primary = results.get(0).text(0, 0).equals("0");
         boolean running = results.get(0).text(0, 1).equals("ON");
         long events = results.get(1).number(0, "COUNT(*)", 0);
         if (primary && running) {
-            onState(true, startNanos);
+            onState(true, ended);
         } else if (running && adopted) {
             suspended = true;
             session.run("SET GLOBAL event_scheduler=0", deadline);
-        } else if (!primary || isSuspending(System.nanoTime())) {
+        } else if (!primary || isOvertaken(ended)) {
             return;
         } else if (adopted && (runningEvents.schedulerRuns() || suspended)) {
             QueryResult state = session.run(FOLLOW_READ_ONLY + ";SELECT @@global.event_scheduler", deadline)
                     .get(1);
-            onState(state.text(0, 0).equals("ON"), startNanos);
+            onState(state.text(0, 0).equals("ON"), ended);
         } else if (events > 0 && !runningEvents.hasSource()) {
             String message = "event_scheduler is OFF, so " + events + " event(s) do not run on the primary.";
             found.addProblem(
