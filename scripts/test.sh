@@ -12,7 +12,7 @@ usage: scripts/test.sh [--full | --suite NAME...] [--resume] [--jobs N]
 
   (no option)   The gate, at most 15 minutes on two cores: unit tests, scenarios, 200 simulator seeds, and on real servers the
                 engine contract, failovers of MySQL, MariaDB and Redis, a join, an adoption and release, a rebuild and a crash rejoin.
-  --suite NAME  One suite, at most 15 minutes after the build. May be repeated.
+  --suite NAME  One suite, about 15 minutes or less after the build. May be repeated.
   --full        All suites. Every test belongs to exactly one.
   --resume      Skip the suites that have passed on the same files. Their results are part of the report.
   --jobs N      Run up to N suites at once, in separate network namespaces (default: 2 as root, otherwise 1).
