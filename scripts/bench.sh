@@ -18,6 +18,7 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
        scripts/bench.sh load [--seconds N] [--profile fast,normal,wan] [--groups 1,4,12] [--engine mysql|mariadb|redis]
                              [--extra-engine redis|mariadb|mysql] [--rate WRITES_PER_SECOND] [--kill-interval SECONDS] [--work DIRECTORY] [--json]
        scripts/bench.sh crash-rejoin [--crashes N] [--seed S] [--mysql 8.0|8.4]
+       scripts/bench.sh cancel-window [--runs N] [--profile fast|normal|wan]
        scripts/bench.sh redis-cluster [--runs N]
        scripts/bench.sh site [--groups N] [--profile fast|normal|wan] [--json]
        scripts/bench.sh site --return [--groups N] [--profile fast|normal|wan]
@@ -72,6 +73,9 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
              Crashes MySQL primaries N times (default 200) under DML, DDL, XA and log rotation, also during the truncation of the
              binary log and during recovery. Prints how and when each rejoined. Exits with 1 if the members' data then differs.
              Every 25 crashes use a new group and the next seed.
+  cancel-window
+             Cuts a MariaDB primary off from its replicas N times (default 30), and prints the time from the start of a commit until the
+             agent resets its connection. A query timeout that expires earlier completes the commit without a replica. Needs root.
   redis-cluster
              Kills a primary of a new Redis Cluster with the default node timeout, N times (default 3) without the arbiter and N times
              with it. Prints the write outages of JedisCluster and Lettuce, and the ratio of their medians.
@@ -211,6 +215,12 @@ case $command in
     [[ " $* " != *" --mysql"* ]] || "$home/scripts/install-servers.sh" mysql-8 >&2
     build
     run_java benchmarks org.haarbiter.bench.CrashRejoinBench "$@"
+    ;;
+  cancel-window)
+    need_build_tools
+    "$home/scripts/install-servers.sh" mariadb bind >&2
+    build
+    run_java benchmarks org.haarbiter.bench.CancelWindowBench "$@"
     ;;
   redis-cluster)
     need_build_tools

@@ -28,6 +28,7 @@ class BenchmarksIT {
                 "faults --engine redis --scenario kill-primary",
                 "load --seconds 30 --groups 1 --engine redis --rate 50 --profile wan",
                 "crash-rejoin --crashes 1",
+                "cancel-window --runs 1",
                 "redis-cluster --runs 1",
                 "site --groups 1",
                 "site --return --groups 1",
@@ -45,7 +46,7 @@ class BenchmarksIT {
     @ParameterizedTest
     @MethodSource("commands")
     void runs(String command, @TempDir(cleanup = CleanupMode.ON_SUCCESS) Path workDir) throws Exception {
-        if (command.matches("(peers|faults|site --return) .*")) {
+        if (command.matches("(peers|faults|cancel-window|site --return) .*")) {
             RootPrivileges.assumeNetworkNamespaces();
         }
         ScriptRunner.run(
