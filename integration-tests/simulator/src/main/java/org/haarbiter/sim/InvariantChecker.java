@@ -354,6 +354,13 @@ final class InvariantChecker {
         if (!history.ledger.isGuaranteed(write) || isReplicated(group, write)) {
             return;
         }
+        if (history.reusedGtids
+                && group.replicas().stream()
+                        .anyMatch(replica ->
+                                simGroup(group).server(replica.name()).hasGtid(write))) {
+            // The replica has skipped it. A promotion will exempt it as REUSED_GTID.
+            return;
+        }
         if (history.unreported.contains(write)
                 && !simGroup(group).server(group.primary()).contains(write)) {
             // The promotion will exempt it as UNDETECTED_RESTORE.
@@ -767,6 +774,8 @@ final class InvariantChecker {
         if (history.lossAccepted && epoch >= history.lossEpoch) {
             ledger.exempt(t -> !server.contains(t), Exemption.ACCEPTED_LOSS);
             history.lossAccepted = false;
+            // The minimum position may have been lowered for an earlier candidate, even if this one has the write.
+            history.replicatedWrite = 0;
         }
         if (history.comparedAll) {
             exemptWritesOnNoServer(history, group);

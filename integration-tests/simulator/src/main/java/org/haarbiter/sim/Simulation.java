@@ -427,6 +427,20 @@ public final class Simulation {
 
     private static final Pattern REMEDY = Pattern.compile("hactl promote \\S+ (\\S+) --accept-data-loss");
 
+    /**
+     * Restarted masters cannot tell a writable server that has missed the adoption from one that was released after their backup. They ask
+     * the operator to make it read-only.
+     */
+    private static void restartUnmanagedWriters(World world, SimGroup group) {
+        for (SimAgent agent : group.agents) {
+            if (agent.server.writable && agent.storedStamp().epoch() == 0) {
+                world.count("operator-restarted-unmanaged-writer");
+                agent.server.crash("an operator restarts it");
+                agent.server.boot(0);
+            }
+        }
+    }
+
     /** Simulates an operator who resumes paused groups, promotes a member, and accepts data loss as a last resort. */
     private static void runOperator(World world, long healedNanos) {
         world.eventQueue.schedule(SECOND / 2, () -> {
@@ -453,6 +467,7 @@ public final class Simulation {
                     MasterRestoreFaults.runOperator(world, group, waiting);
                 }
                 if (!waiting && world.isBlockedBy(group, Rule.LOG_OUTDATED)) {
+                    restartUnmanagedWriters(world, group);
                     continue;
                 }
                 if (!waiting && CatchUpFaults.overridePolicy(world, group)) {
