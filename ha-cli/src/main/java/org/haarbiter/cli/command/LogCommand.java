@@ -22,6 +22,7 @@ import org.haarbiter.common.api.EventView;
 import org.haarbiter.common.api.OutageView;
 import org.haarbiter.common.api.SwitchView;
 import org.haarbiter.common.model.DataLoss;
+import org.haarbiter.common.model.Proof;
 import org.haarbiter.common.report.OutageFormat;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -315,7 +316,9 @@ final class LogCommand extends ArbiterCommand {
             out().println("  Loss:     " + printer.problem(accepted));
         }
         if (!switchView.safety().proof().isEmpty()) {
-            out().println("  Proof:    " + switchView.safety().proof());
+            Proof.Basis basis = switchView.safety().basis();
+            out().println("  Proof:    " + switchView.safety().proof()
+                    + (basis == null ? "" : " (" + basis.label() + ")"));
         }
         if (!switchView.safety().targetPosition().isEmpty()) {
             out().println("  Position: " + switchView.safety().targetPosition());

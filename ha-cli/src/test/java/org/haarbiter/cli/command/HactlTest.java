@@ -430,7 +430,7 @@ class HactlTest {
                 .contains("DNS pending")
                 .contains("Actor:    rule PRIMARY_DEAD")
                 .contains("Reason:   the process of db-1 has exited: exited on signal 9 (PRIMARY_DEAD)")
-                .contains("Proof:    lossless: 2 of 2 replicas are sealed")
+                .containsPattern("Proof:    lossless: 2 of 2 replicas are sealed.* \\(sealed-quorum\\)")
                 .contains("Position: 3e11fa47-71ca-11e1-9e33-c80aa9429562:1-100")
                 .contains("db-1: dead (exited on signal 9), last seen")
                 .containsPattern("\\+\\d+ ms +candidate-selected +db-2: lossless")
