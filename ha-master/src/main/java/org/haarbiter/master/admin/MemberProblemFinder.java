@@ -272,7 +272,7 @@ final class MemberProblemFinder {
             return;
         }
         if (group.protocol().electsPrimary() && !role.equals("primary")) {
-            findShardReplicaProblems(group, report, found);
+            findShardReplicaProblems(group, lastReport, found);
             return;
         }
         if (report.writable() && !role.equals("primary")) {
@@ -327,7 +327,8 @@ final class MemberProblemFinder {
     }
 
     /** The agents do not repair a Redis Cluster node, so the remedies differ from those for other replicas. */
-    private void findShardReplicaProblems(Group shard, MemberReport report, List<Problem> found) {
+    private void findShardReplicaProblems(Group shard, ReceivedReport lastReport, List<Problem> found) {
+        MemberReport report = lastReport.report();
         if (!(shard.phase() instanceof Phase.Steady) || !observed.isPrimaryWritable()) {
             return;
         }
@@ -349,6 +350,10 @@ final class MemberProblemFinder {
                     ProblemCode.REPLICATION_RECEIVER_STOPPED,
                     "The replica receives nothing from " + shard.primary() + ".",
                     "Read the cause in the server's log."));
+        } else if (hasLastingGap(shard, lastReport)) {
+            found.add(gapProblem(
+                    shard,
+                    "Read the cause in the server's log. To reconnect it, run CLIENT KILL TYPE master on the node."));
         }
     }
 
@@ -376,10 +381,8 @@ final class MemberProblemFinder {
                             : "Check its replication status for network, account or purged-log errors."));
         }
         if (hasLastingGap(adoptedGroup, lastReport)) {
-            found.add(Problem.warning(
-                    ProblemCode.REPLICATION_GAP,
-                    "The replica is connected to " + primary + ", but has not received older writes for "
-                            + GAP_NANOS / 1_000_000_000 + " s.",
+            found.add(gapProblem(
+                    adoptedGroup,
                     "Check its replication filters and server ID. If the gap stays, run 'hactl fence " + name + " "
                             + report.member() + " --reason ...', then 'hactl rebuild' and 'hactl unfence'."));
         }
@@ -441,6 +444,14 @@ final class MemberProblemFinder {
         }
     }
 
+    private static Problem gapProblem(Group adoptedGroup, String remedy) {
+        return Problem.warning(
+                ProblemCode.REPLICATION_GAP,
+                "The replica is connected to " + adoptedGroup.primary() + ", but has not received older writes for "
+                        + GAP_NANOS / 1_000_000_000 + " s.",
+                remedy);
+    }
+
     /** True if a connected replica has long been behind, and either receives nothing or receives only later writes. */
     private boolean hasLastingGap(Group adoptedGroup, ReceivedReport replica) {
         long cutoffNanos = snapshot.nowNanos() - GAP_NANOS;
@@ -453,11 +464,15 @@ final class MemberProblemFinder {
                 || snapshot.positions().caughtUpNanos(replica.received()) > cutoffNanos) {
             return false;
         }
-        Position minPosition = adoptedGroup.parsedMinPosition();
-        return replica.since().receivedNanos() <= cutoffNanos
-                || (adoptedGroup.protocol().gtidBased()
-                        && !replica.received().covers(minPosition)
-                        && !minPosition.covers(adoptedGroup.committedPart(replica.received())));
+        if (replica.since().receivedNanos() <= cutoffNanos) {
+            return true;
+        }
+        // A replica that only lags receives the writes in order.
+        Position old = snapshot.positions().at(cutoffNanos);
+        return adoptedGroup.protocol().gtidBased()
+                && old != null
+                && !replica.received().covers(old.intersect(newest))
+                && !old.covers(replica.received().intersect(newest));
     }
 
     /** Lists the members that run an older version than the given member, with their versions. */

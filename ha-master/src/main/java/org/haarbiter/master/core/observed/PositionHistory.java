@@ -62,6 +62,17 @@ public final class PositionHistory {
         return samples.isEmpty() ? null : samples.get(samples.size() - 1).position();
     }
 
+    /** The newest position that the primary had by this time; null if none is known. */
+    public @Nullable Position at(long nanos) {
+        for (int i = samples.size() - 1; i >= 0; i--) {
+            Sample sample = samples.get(i);
+            if (sample.probedNanos() != Long.MIN_VALUE && sample.probedNanos() <= nanos) {
+                return sample.position();
+            }
+        }
+        return null;
+    }
+
     /**
      * The latest time at which the position is known to have covered the primary's; {@link Long#MIN_VALUE} if there is
      * none.
