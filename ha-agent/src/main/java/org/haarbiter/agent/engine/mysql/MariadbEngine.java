@@ -415,17 +415,8 @@ public final class MariadbEngine extends SqlEngine {
             }
         }
         if (controlsScheduler) {
-            scheduler.beginSuspension();
-            try {
-                fences.attempt(
-                        "stopping the event scheduler",
-                        false,
-                        target,
-                        "SET GLOBAL event_scheduler=0",
-                        start + FENCE_TIMEOUT_NANOS);
-            } finally {
-                scheduler.endSuspension();
-            }
+            // A server that is still writable must be killed on time.
+            suspendScheduler(target, (readOnly ? System.nanoTime() : start) + FENCE_TIMEOUT_NANOS);
         }
         if (readOnly || target.pollExit() != null) {
             LOG.info("fenced in {} us, {} connections reset", (System.nanoTime() - start) / 1_000, resetCount);
@@ -433,6 +424,21 @@ public final class MariadbEngine extends SqlEngine {
         }
         fences.killUnlessFenced(
                 target, "it did not become read-only within " + (System.nanoTime() - start) / 1_000_000 + " ms");
+    }
+
+    private void suspendScheduler(ServerProcess target, long deadline) {
+        boolean stopped;
+        scheduler.beginSuspension();
+        try {
+            stopped = fences.attempt(
+                    "stopping the event scheduler", false, target, "SET GLOBAL event_scheduler=0", deadline);
+        } finally {
+            scheduler.endSuspension();
+        }
+        if (!stopped) {
+            // The next check stops it.
+            wakeUpHousekeeper();
+        }
     }
 
     /**
