@@ -356,8 +356,8 @@ final class InvariantChecker {
         }
         if (history.reusedGtids
                 && group.replicas().stream()
-                        .anyMatch(replica ->
-                                simGroup(group).server(replica.name()).hasGtid(write))) {
+                        .map(replica -> simGroup(group).server(replica.name()))
+                        .anyMatch(replica -> replica.hasGtid(write) && !replica.contains(write))) {
             // The replica has skipped it. A promotion will exempt it as REUSED_GTID.
             return;
         }
