@@ -458,6 +458,9 @@ final class MemberProblemFinder {
         Position newest = snapshot.positions().newest();
         if (newest == null
                 || adoptedGroup.protocol().streamed()
+                // A Redis replica has no position during a full synchronization.
+                || (adoptedGroup.protocol().resyncsAutomatically()
+                        && !replica.report().applying())
                 || replica.report().protocol() != adoptedGroup.protocol()
                 || replica.since().sourceNanos() > cutoffNanos
                 || replica.received().covers(newest)
