@@ -31,6 +31,8 @@ final class AckTracker {
     void recordRequiredAcks(int requiredAcks, long nowNanos) {
         appliedAcks = requiredAcks;
         appliedNanos = nowNanos;
+        // A later shortfall is a new one.
+        shortfallSequence = 0;
     }
 
     /**

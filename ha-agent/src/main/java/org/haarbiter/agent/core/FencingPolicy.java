@@ -111,7 +111,9 @@ final class FencingPolicy {
 
     /** Processes a goal that makes this server the primary. */
     void onPrimaryGoal(Goal goal) {
-        fenceGraceNanos = requiresAcks(goal) ? AgentTimeouts.nanos(Leases.fencingMillis(goal.leaseMillis())) : 0;
+        fenceGraceNanos = requiresAcks(goal) && !((RoleGoal.Primary) goal.target()).driftPending()
+                ? AgentTimeouts.nanos(Leases.fencingMillis(goal.leaseMillis()))
+                : 0;
     }
 
     long fenceGraceNanos() {

@@ -479,10 +479,12 @@ final class Reconciler {
         if (!writable) {
             // The first full response corrects an unknown number. A promotion would overwrite a drift before the log
             // has it.
-            boolean keepsAcks = server.requiredAcks() < 0 || server.requiredAcks() == goal.requiredAcks();
-            if (server.writable() && primary.position().isEmpty() && keepsAcks) {
+            int keptAcks = server.requiredAcks() < 0 ? goal.requiredAcks() : server.requiredAcks();
+            if (server.writable()
+                    && primary.position().isEmpty()
+                    && (keptAcks == goal.requiredAcks() || primary.driftPending())) {
                 // A new agent on a writable primary, or the same primary in a new epoch: no promotion is needed.
-                onWritesEnabled(goal.epoch(), goal.requiredAcks(), nowNanos);
+                onWritesEnabled(goal.epoch(), keptAcks, nowNanos);
                 state = state.afterPromotionFinished(goal.epoch());
                 return null;
             }
@@ -496,7 +498,7 @@ final class Reconciler {
         if (!reflectsWritesEnabled(fullResponseNanos)) {
             return null;
         }
-        if (server.requiredAcks() != goal.requiredAcks()) {
+        if (server.requiredAcks() != goal.requiredAcks() && !primary.driftPending()) {
             return new Step.SetRequiredAcks(goal.epoch(), server.requiredAcks(), goal.requiredAcks());
         }
         if (acks.startRelease(server, primary.replicated(), nowNanos)) {

@@ -314,6 +314,7 @@ final class AgentScenario {
         String barrier = null;
         String replicated = "";
         String writerId = "";
+        boolean driftPending = false;
         String[] peers = {};
         boolean released = false;
         boolean restart = false;
@@ -335,6 +336,7 @@ final class AgentScenario {
                 case "barrier" -> barrier = parts[1];
                 case "replicated" -> replicated = parts[1];
                 case "writer-id" -> writerId = parts[1];
+                case "drift-pending" -> driftPending = parts[1].equals("yes");
                 case "peers" -> peers = parts[1].split(",");
                 case "peer-lease" -> peerLease = line.yesOrNo(parts[1], parts[0]);
                 case "mib-per-second" -> mibPerSecond = line.number(parts[1], "a bandwidth");
@@ -346,7 +348,7 @@ final class AgentScenario {
                 default ->
                     throw line.error(
                             "unknown setting '" + parts[0] + "' (known: term, epoch, source, up-to, lease,"
-                                    + " required-acks, sends-acks, position, barrier, replicated, writer-id, peers, peer-lease, released, restart, mib-per-second, to, session)");
+                                    + " required-acks, drift-pending, sends-acks, position, barrier, replicated, writer-id, peers, peer-lease, released, restart, mib-per-second, to, session)");
             }
         }
         if (role == TargetRole.REPLICA && source == null) {
@@ -356,7 +358,13 @@ final class AgentScenario {
             case OBSERVE -> new RoleGoal.Observe(false);
             case PRIMARY ->
                 new RoleGoal.Primary(
-                        targetPosition, lease, requiredAcks, peerList(peers, peerLease), replicated, writerId);
+                        targetPosition,
+                        lease,
+                        requiredAcks,
+                        driftPending,
+                        peerList(peers, peerLease),
+                        replicated,
+                        writerId);
             case REPLICA ->
                 new RoleGoal.Replica(
                         Objects.requireNonNull(source),

@@ -44,17 +44,25 @@ public sealed interface RoleGoal {
      * See {@link TargetRole#PRIMARY}.
      *
      * @param position what the server must apply before it enables writes; empty for nothing
-     * @param requiredAcks the number of acks that each commit waits for; 0 for none
+     * @param requiredAcks the number of acks that each commit waits for; 0 for none. Never below the logged number
+     * @param driftPending true if the primary has reported fewer required acks, and the log has yet to record that. The agent then leaves
+     *     the setting of a writable server alone, because a proof would otherwise rely on acks that were not required
      * @param peers the members that may extend the lease when no master does
      * @param replicated a position with stalled commits that enough replicas have received, so that they may complete; empty for none
      * @param writerId the server ID that the log has for the primary's writes; empty if it is unknown, or a running server cannot change it
      */
     record Primary(
-            String position, long leaseMillis, int requiredAcks, PeerList peers, String replicated, String writerId)
+            String position,
+            long leaseMillis,
+            int requiredAcks,
+            boolean driftPending,
+            PeerList peers,
+            String replicated,
+            String writerId)
             implements RoleGoal {
-        /** A goal without stalled commits, and for any server ID. */
+        /** A goal without a drift or stalled commits, and for any server ID. */
         public Primary(String position, long leaseMillis, int requiredAcks, PeerList peers) {
-            this(position, leaseMillis, requiredAcks, peers, "", "");
+            this(position, leaseMillis, requiredAcks, false, peers, "", "");
         }
 
         @Override

@@ -581,6 +581,7 @@ public final class MessageDecoder {
                 goalPosition("primary.position", message.getPosition()),
                 nonNegative("goal.primary.lease_millis", message.getLeaseMillis()),
                 (int) nonNegative("goal.primary.required_acks", message.getRequiredAcks()),
+                message.getDriftPending(),
                 peers(message.getPeers()),
                 goalPosition("primary.replicated", message.getReplicated()),
                 writerId(message.getWriterId()));

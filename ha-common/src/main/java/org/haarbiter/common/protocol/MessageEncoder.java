@@ -461,6 +461,7 @@ public final class MessageEncoder {
                 .setPosition(primary.position())
                 .setLeaseMillis(primary.leaseMillis())
                 .setRequiredAcks(primary.requiredAcks())
+                .setDriftPending(primary.driftPending())
                 .setReplicated(primary.replicated())
                 .setWriterId(primary.writerId())
                 .setPeers(encode(primary.peers()));

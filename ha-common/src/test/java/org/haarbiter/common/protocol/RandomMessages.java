@@ -179,6 +179,7 @@ public final class RandomMessages {
                         position(kind),
                         count(),
                         random.nextInt(65),
+                        random.nextBoolean(),
                         peers,
                         position(kind),
                         Integer.toString(random.nextInt(1_000)));

@@ -1133,6 +1133,7 @@ final class MasterScenario {
                 + (goal.leaseMillis() == 0
                         ? ""
                         : ", lease " + goal.leaseMillis() + " ms, required acks " + goal.requiredAcks())
+                + (goal.target() instanceof RoleGoal.Primary primary && primary.driftPending() ? ", drift pending" : "")
                 + (goal.target() instanceof RoleGoal.Primary primary
                                 && !primary.replicated().isEmpty()
                         ? ", releases " + primary.replicated()

@@ -9,7 +9,8 @@ enum Exemption {
     NOT_LOSSLESS("and ends for all writes when the group gets another policy"),
     ACCEPTED_LOSS("or `--accept-data-loss`"),
     ON_NO_SERVER("a comparison of all members after a restart"),
-    SETTINGS_CHANGED("No proof relies on those commits, unless the primary fails before they are recorded."),
+    SETTINGS_CHANGED(
+            "No proof relies on those commits, unless the primary fails, or is fenced or promoted again, before they are recorded."),
     OUTSIDE_CLIENT("A write that it acknowledged is then lost if the primary fails before the replicas have"),
     CANCELLED("A cancelled commit is lost only if it escapes both"),
     REUSED_GTID("If you promote such a member with `--accept-data-loss`, rebuild all other members."),

@@ -559,6 +559,13 @@ final class MutantCatalog {
      */
     static final List<Mutant> RARE = List.of(
             mutant(
+                    "the goal repeats the required acks of a reported drift",
+                    master("rules/GoalPlanner"),
+                    "int requiredAcks = requiredAcks(group, lastReport, reports, history, settings);",
+                    "int requiredAcks = lastReport.hasAcksDrift(group) ? lastReport.report().requiredAcks()"
+                            + " : requiredAcks(group, lastReport, reports, history, settings);",
+                    50_000),
+            mutant(
                     SeedRange.UNATTENDED,
                     "unknown required acks count as a drift",
                     "liveness",

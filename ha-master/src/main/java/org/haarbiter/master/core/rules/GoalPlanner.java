@@ -362,6 +362,7 @@ public final class GoalPlanner {
                                 ? steadyLeaseMillis(group, lastReport.report(), settings)
                                 : settings.leaseMillis(),
                         requiredAcks,
+                        lastReport.hasAcksDrift(group),
                         peers(group, reports, settings),
                         LostAckCheck.replicatedPosition(group, lastReport, reports, term, settings),
                         writerId(group)),
@@ -405,11 +406,6 @@ public final class GoalPlanner {
             Map<String, ReceivedReport> reports,
             PositionHistory history,
             RuleSettings settings) {
-        if (primary.hasAcksDrift(group)) {
-            // Restore the setting only after the drift is logged; otherwise the lossless proof would rely on acks that
-            // were not required.
-            return primary.report().requiredAcks();
-        }
         int desired = group.desiredAcks();
         int syncReplicas = primary.report().syncReplicas();
         if (primary.report().requiredAcks() < desired) {
