@@ -9,6 +9,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.haarbiter.common.model.DataLoss;
 import org.haarbiter.common.model.Goal;
@@ -390,8 +391,9 @@ final class InvariantChecker {
                         >= group.requiredAcks();
     }
 
-    private boolean isOnUncountedMember(Group group, long write) {
+    private boolean isOnUncountedMember(Group group, long write, Predicate<SimServer> condition) {
         return simGroup(group).servers.stream()
+                .filter(condition)
                 .filter(server -> !server.name.equals(group.primary()) && server.hasReceived(write))
                 .anyMatch(server -> group.replicas().stream()
                         .noneMatch(replica -> replica.name().equals(server.name)));
@@ -877,10 +879,19 @@ final class InvariantChecker {
             history.replicatedEpoch = epoch;
             if (committed != null
                     && !isReplicated(committed, transaction)
-                    && isOnUncountedMember(committed, transaction)) {
-                // Such a member is a semi-sync client outside the group. Invariant 3 still covers the write.
+                    && isOnUncountedMember(committed, transaction, member -> true)) {
+                // Such a member is a semi-sync client outside the group. Invariant 3 still covers the write while its
+                // agent runs.
                 world.count("acked-by-uncounted-member");
                 history.replicatedWrite = 0;
+                if (isOnUncountedMember(
+                        committed,
+                        transaction,
+                        member -> !group.agent(member.name).isUp())) {
+                    // No report can show that the member has it.
+                    history.termWrites.remove(Long.valueOf(transaction));
+                    onExternalAck(server, transaction);
+                }
             } else if (committed != null) {
                 checkReplicated(history, null, committed, () -> "its acknowledgement by " + server.name);
             }
