@@ -884,10 +884,10 @@ final class InvariantChecker {
                 // agent runs.
                 world.count("acked-by-uncounted-member");
                 history.replicatedWrite = 0;
-                if (isOnUncountedMember(
+                if (!isOnUncountedMember(
                         committed,
                         transaction,
-                        member -> !group.agent(member.name).isUp())) {
+                        member -> group.agent(member.name).isUp())) {
                     // No report can show that the member has it.
                     history.termWrites.remove(Long.valueOf(transaction));
                     onExternalAck(server, transaction);
