@@ -504,7 +504,7 @@ final class MemberProblemFinder {
             Remedy remedy = observed.pause() != null
                     ? Remedy.run("No member rejoins during a pause. To end it", "resume " + observed.pauseScope())
                     : new Remedy("If this persists, see the rule MEMBER_JOINS in 'hactl why " + name + "'.", "");
-            if (!isMissingPurged(lastReport) && lastReport.lostOwnWrites(adoptedGroup) != null) {
+            if (!isMissingPurged(lastReport) && lastReport.lostOwnWrites(reports.get(primary), adoptedGroup) != null) {
                 return rebuildRemedy("To rebuild the member", report.member())
                         .problem(
                                 ProblemCode.REPLICATION_GAP,

@@ -559,6 +559,12 @@ final class MutantCatalog {
      */
     static final List<Mutant> RARE = List.of(
             mutant(
+                    "a rebuilt member needs only those of its own writes that the minimum position has",
+                    master("observed/ReceivedReport"),
+                    "group.parsedMinPosition().union(source.received);",
+                    "group.parsedMinPosition();",
+                    100_000),
+            mutant(
                     "the goal repeats the required acks of a reported drift",
                     master("rules/GoalPlanner"),
                     "int requiredAcks = requiredAcks(group, lastReport, reports, history, settings);",

@@ -300,8 +300,11 @@ public record ReceivedReport(
     /**
      * The transactions of the group's history that this member wrote as a primary, if it has lost some that it cannot
      * fetch again, as after a restore; otherwise null. It must then be rebuilt.
+     *
+     * @param source the report of the member to replicate from; null if there is none. After an accepted data loss, it may have
+     *     earlier primaries' writes that the minimum position lacks
      */
-    public @Nullable Position lostOwnWrites(Group group) {
+    public @Nullable Position lostOwnWrites(@Nullable ReceivedReport source, Group group) {
         ReplicationProtocol kind = group.protocol();
         if (!kind.gtidBased()
                 || kind.refetchesOwnWritesWithAcks()
@@ -314,11 +317,17 @@ public record ReceivedReport(
         // A truncation, a rebuild or a restore changes the server's UUID, but not the server ID by which it skips
         // transactions.
         Member logged = group.members().get(report.member());
-        List<String> identities = logged == null
-                ? List.of(report.serverId())
-                : Stream.concat(Stream.of(report.serverId()), logged.serverIds().stream())
-                        .toList();
-        Position own = group.parsedMinPosition().guaranteedPart(identities, kind.parse(""));
+        List<String> identities = Stream.concat(
+                        Stream.of(report.serverId()), logged == null ? Stream.empty() : logged.serverIds().stream())
+                // A copy of another member once had that member's UUID, but does not skip its writes.
+                .filter(id -> group.members().values().stream()
+                        .noneMatch(other ->
+                                other.serverId().equals(id) && !other.name().equals(report.member())))
+                .toList();
+        Position history = source == null || source.report.protocol() != kind
+                ? group.parsedMinPosition()
+                : group.parsedMinPosition().union(source.received);
+        Position own = history.guaranteedPart(identities, kind.parse(""));
         return received.covers(own) ? null : own;
     }
 
@@ -327,7 +336,7 @@ public record ReceivedReport(
         if (missesPurgedFrom(source)) {
             return "is missing transactions that " + source.report.member() + " has purged";
         }
-        return lostOwnWrites(group) == null
+        return lostOwnWrites(source, group) == null
                 ? null
                 : "is missing transactions that it wrote itself, which replication skips";
     }

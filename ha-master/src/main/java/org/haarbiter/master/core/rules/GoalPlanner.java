@@ -218,7 +218,7 @@ public final class GoalPlanner {
                     PeerList.NONE);
             return new Goal(term, group.epoch(), replica, "it is catching up from " + catchUp.donor());
         }
-        if (group.phase() instanceof Phase.Steady && lastReport.lostOwnWrites(group) != null) {
+        if (group.phase() instanceof Phase.Steady && lastReport.lostOwnWrites(primary, group) != null) {
             return fencedGoal(term, group, "it is missing transactions that it wrote itself, and needs a rebuild");
         }
         if (group.phase() instanceof Phase.Sealing || waitsForPromotion(group, lastReport, primary)) {
@@ -287,7 +287,7 @@ public final class GoalPlanner {
     private static String requiredAfterRebuild(Group group, ReceivedReport lastReport, ReceivedReport primary) {
         return lastReport.missesPurgedFrom(primary)
                 ? primary.purged().toString()
-                : Objects.toString(lastReport.lostOwnWrites(group), "");
+                : Objects.toString(lastReport.lostOwnWrites(primary, group), "");
     }
 
     /**
