@@ -368,10 +368,10 @@ public final class AdoptionCheck {
             MemberReport report = lastReport.report();
             // A replica of the primary may have sent acks, and counts even while it is down. Other members join once
             // they are fenced and their history is known: a former writer may have commits that are still waiting, and
-            // that appear in no position until its server restarts.
+            // may still have the new primary as its configured source.
             boolean replicates =
                     (primary.protocol().streamed() ? !report.writable() : report.hasSource(primary.address()))
-                            && (kept.covers(lastReport.received()) || (primary.writable() && !acceptDataLoss));
+                            && (kept.covers(lastReport.logged()) || (primary.writable() && !acceptDataLoss));
             boolean inSync = report.member().equals(primary.member()) || replicates;
             MembershipStatus status = inSync ? MembershipStatus.IN_SYNC : MembershipStatus.OUT_OF_SYNC;
             members.put(report.member(), Member.of(report, status));
