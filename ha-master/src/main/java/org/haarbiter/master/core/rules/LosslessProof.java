@@ -172,14 +172,14 @@ final class LosslessProof {
     }
 
     /**
-     * Once every member is back and sealed, the member that has all their transactions and all known acknowledged
-     * writes; null if there is none. Without a lossless proof, an operator could not choose better. A member with a
+     * Once every member is back and sealed, the members that have all their transactions and all known acknowledged
+     * writes, whether eligible or not. Without a lossless proof, an operator could not choose better. A member with a
      * pending rebuild is ignored, because ordering the rebuild discarded its data.
      */
-    static @Nullable ReceivedReport mostAdvancedOfAll(GroupSnapshot snapshot, Phase.Sealing sealing) {
+    static List<ReceivedReport> mostAdvancedOfAll(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
         if (group.protocol().resyncsAutomatically()) {
-            return null;
+            return List.of();
         }
         List<ReceivedReport> all = new ArrayList<>();
         for (Member member : group.members().values()) {
@@ -187,11 +187,8 @@ final class LosslessProof {
                 continue;
             }
             ReceivedReport lastReport = snapshot.sealedReport(member.name());
-            if (lastReport == null || lastReport.report().data().empty()) {
-                return null;
-            }
-            if (lastReport.mayBeClone(snapshot.adopted())) {
-                return null;
+            if (lastReport == null || lastReport.report().data().empty() || lastReport.mayBeClone(group)) {
+                return List.of();
             }
             // Up to its fork, it has nothing beyond the minimum position. The group has already continued without the
             // rest.
@@ -200,13 +197,11 @@ final class LosslessProof {
             }
         }
         List<ReceivedReport> covering = PositionComparison.covering(snapshot, all, all);
-        List<ReceivedReport> newest = (covering.isEmpty() ? withAllAcknowledgedWrites(snapshot, all) : covering)
+        return (covering.isEmpty() ? withAllAcknowledgedWrites(snapshot, all) : covering)
                 .stream()
-                        .filter(lastReport -> CandidateFilter.isEligible(snapshot, lastReport, sealing)
-                                && coversLostWrites(group, lastReport.received(), all)
+                        .filter(lastReport -> coversLostWrites(group, lastReport.received(), all)
                                 && lastReport.received().covers(group.parsedMinPosition()))
                         .toList();
-        return newest.isEmpty() ? null : CandidateRanking.best(snapshot, newest);
     }
 
     /** An automatic rebuild is not an operator's decision to give the data up, so it counts only once the data is incomplete. */

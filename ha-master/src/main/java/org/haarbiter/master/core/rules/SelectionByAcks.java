@@ -8,6 +8,7 @@ import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.Verdict.Block;
 import org.haarbiter.master.core.rules.Verdict.Fire;
 import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.MembershipStatus;
 import org.jspecify.annotations.Nullable;
 
 /** The steps of {@link CandidateSelector} for a lossless MySQL or MariaDB group. Stateless. */
@@ -56,8 +57,8 @@ final class SelectionByAcks {
 
     /** The most advanced member, once all are back. */
     static @Nullable Verdict mostAdvancedOfAll(Selection selection) {
-        ReceivedReport newest = LosslessProof.mostAdvancedOfAll(selection.snapshot(), selection.sealing());
-        if (newest == null) {
+        List<ReceivedReport> newest = selection.eligible(LosslessProof.mostAdvancedOfAll(selection.snapshot()));
+        if (newest.isEmpty()) {
             return null;
         }
         String outside = selection.group().primaryTerm().unmanagedAcks();
@@ -65,13 +66,16 @@ final class SelectionByAcks {
                 "all servers of the group are back, and it is the most advanced: writes lost in the restarts"
                         + (outside.isEmpty() ? " exist on no server" : " can exist only on " + outside);
         return selection.select(
-                newest, ProofBuilder.unbounded(selection.snapshot(), Proof.Basis.ALL_MEMBERS, explanation));
+                CandidateRanking.best(selection.snapshot(), newest),
+                ProofBuilder.unbounded(selection.snapshot(), Proof.Basis.ALL_MEMBERS, explanation));
     }
 
     /** Why no step has selected a candidate. */
     static Block explainFailure(Selection selection) {
         GroupSnapshot snapshot = selection.snapshot();
-        Block excluded = RecoveryAdvice.blockedByPolicy(snapshot, selection.sealing(), proved(selection));
+        List<ReceivedReport> proved = proved(selection);
+        Block excluded = RecoveryAdvice.blockedByPolicy(
+                snapshot, selection.sealing(), proved.isEmpty() ? promotableOfAll(snapshot) : proved);
         if (excluded != null) {
             return excluded;
         }
@@ -81,6 +85,18 @@ final class SelectionByAcks {
                         + (proofGap != null ? proofGap : noProvedCandidateReason(selection))
                         + LosslessProof.describeRestores(snapshot, selection.sealed()),
                 RecoveryAdvice.manualRecovery(snapshot));
+    }
+
+    /** Those of the most advanced members that {@code hactl promote} accepts without {@code --accept-data-loss}. */
+    private static List<ReceivedReport> promotableOfAll(GroupSnapshot snapshot) {
+        Group group = snapshot.adopted();
+        return LosslessProof.mostAdvancedOfAll(snapshot).stream()
+                .filter(lastReport -> {
+                    String name = lastReport.report().member();
+                    return group.member(name).status() == MembershipStatus.IN_SYNC
+                            || name.equals(group.history().writerHistory().lastWritable());
+                })
+                .toList();
     }
 
     private static String noProvedCandidateReason(Selection selection) {
