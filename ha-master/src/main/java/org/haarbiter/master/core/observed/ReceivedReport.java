@@ -267,7 +267,7 @@ public record ReceivedReport(
     }
 
     /**
-     * The transactions that this primary had written to its log when it was probed, whether their commits had completed
+     * The transactions that this current or former primary had written to its log when it was probed, whether their commits had completed
      * or not. No replica can have acknowledged any other write of this server before that probe.
      */
     public Position logged() {
@@ -319,10 +319,12 @@ public record ReceivedReport(
         Member logged = group.members().get(report.member());
         List<String> identities = Stream.concat(
                         Stream.of(report.serverId()), logged == null ? Stream.empty() : logged.serverIds().stream())
-                // A copy of another member once had that member's UUID, but does not skip its writes.
-                .filter(id -> group.members().values().stream()
-                        .noneMatch(other ->
-                                other.serverId().equals(id) && !other.name().equals(report.member())))
+                // A copy of another member once had that member's UUID, but does not skip its writes. While two members
+                // share one, either may be the writer. The source's own writes always arrive.
+                .filter(id -> (logged != null && logged.serverId().equals(id))
+                        || group.members().values().stream()
+                                .noneMatch(other -> other.serverId().equals(id)))
+                .filter(id -> source == null || !source.report.serverId().equals(id))
                 .toList();
         Position history = source == null || source.report.protocol() != kind
                 ? group.parsedMinPosition()
