@@ -1,6 +1,7 @@
 package org.haarbiter.sim;
 
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.IdentityHashMap;
@@ -9,7 +10,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.haarbiter.common.model.DataLoss;
 import org.haarbiter.common.model.Goal;
@@ -342,6 +342,14 @@ final class InvariantChecker {
             history.externallyAcked.clear();
             history.recentWrites.clear();
         }
+        if (oldGroup == null && world.restores == 0) {
+            // A member that had not reported when the adoption was proposed may have acknowledged writes since.
+            excuseUncountedAck(
+                    history,
+                    newGroup,
+                    simGroup(newGroup).server(newGroup.primary()),
+                    newGroup.members().values());
+        }
         checkReplicated(history, oldGroup, newGroup, () -> World.describe(entry));
     }
 
@@ -391,12 +399,31 @@ final class InvariantChecker {
                         >= group.requiredAcks();
     }
 
-    private boolean isOnUncountedMember(Group group, long write, Predicate<SimServer> condition) {
-        return simGroup(group).servers.stream()
-                .filter(condition)
+    /**
+     * Stops counting the copies of the latest write if a member that the log does not count has acknowledged it. Such a member is a semi-sync
+     * client outside the group. Invariant 3 still covers the write while its agent runs.
+     */
+    private void excuseUncountedAck(GroupHistory history, Group group, SimServer writer, Collection<Member> counted) {
+        long write = history.replicatedWrite;
+        if (write == 0 || !writer.contains(write) || isReplicated(group, write)) {
+            return;
+        }
+        SimGroup servers = simGroup(group);
+        List<SimServer> holders = servers.servers.stream()
                 .filter(server -> !server.name.equals(group.primary()) && server.hasReceived(write))
-                .anyMatch(server -> group.replicas().stream()
-                        .noneMatch(replica -> replica.name().equals(server.name)));
+                .filter(server ->
+                        counted.stream().noneMatch(member -> member.name().equals(server.name)))
+                .toList();
+        if (holders.isEmpty()) {
+            return;
+        }
+        world.count("acked-by-uncounted-member");
+        history.replicatedWrite = 0;
+        if (holders.stream().noneMatch(holder -> servers.agent(holder.name).isUp())) {
+            // No report can show that the member has it.
+            history.termWrites.remove(Long.valueOf(write));
+            onExternalAck(writer, write);
+        }
     }
 
     private SimGroup simGroup(Group group) {
@@ -877,22 +904,8 @@ final class InvariantChecker {
             history.ledger.add(transaction, null);
             history.replicatedWrite = transaction;
             history.replicatedEpoch = epoch;
-            if (committed != null
-                    && !isReplicated(committed, transaction)
-                    && isOnUncountedMember(committed, transaction, member -> true)) {
-                // Such a member is a semi-sync client outside the group. Invariant 3 still covers the write while its
-                // agent runs.
-                world.count("acked-by-uncounted-member");
-                history.replicatedWrite = 0;
-                if (!isOnUncountedMember(
-                        committed,
-                        transaction,
-                        member -> group.agent(member.name).isUp())) {
-                    // No report can show that the member has it.
-                    history.termWrites.remove(Long.valueOf(transaction));
-                    onExternalAck(server, transaction);
-                }
-            } else if (committed != null) {
+            if (committed != null) {
+                excuseUncountedAck(history, committed, server, committed.replicas());
                 checkReplicated(history, null, committed, () -> "its acknowledgement by " + server.name);
             }
             if (server.semiSyncTampered) {

@@ -559,6 +559,18 @@ final class MutantCatalog {
      */
     static final List<Mutant> RARE = List.of(
             mutant(
+                    "an adoption ignores a member's waiting commits",
+                    master("rules/AdoptionCheck"),
+                    "kept.covers(lastReport.logged())",
+                    "kept.covers(lastReport.received())",
+                    100_000),
+            mutant(
+                    "the promotion policy is not named after a restart of all members",
+                    master("rules/SelectionByAcks"),
+                    "proved.isEmpty() ? promotableOfAll(snapshot) : proved",
+                    "proved",
+                    100_000),
+            mutant(
                     "a rebuilt member needs only those of its own writes that the minimum position has",
                     master("observed/ReceivedReport"),
                     "group.parsedMinPosition().union(source.received);",
