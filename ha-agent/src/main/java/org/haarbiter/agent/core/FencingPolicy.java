@@ -111,7 +111,7 @@ final class FencingPolicy {
 
     /** Processes a goal that makes this server the primary. */
     void onPrimaryGoal(Goal goal) {
-        fenceGraceNanos = requiresAcks(goal) && !((RoleGoal.Primary) goal.target()).driftPending()
+        fenceGraceNanos = goal.commitsWait() && capabilities.protocol().maxRequiredAcks() > 0
                 ? AgentTimeouts.nanos(Leases.fencingMillis(goal.leaseMillis()))
                 : 0;
     }

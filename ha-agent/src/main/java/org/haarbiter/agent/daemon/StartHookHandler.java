@@ -89,9 +89,7 @@ final class StartHookHandler {
             return false;
         }
         // Without acks, every transaction in the log is committed at once.
-        boolean armed = primary
-                && goal.requiredAcks() > 0
-                && !(goal.target() instanceof RoleGoal.Primary drifted && drifted.driftPending());
+        boolean armed = primary && goal.commitsWait();
         String key = (armed ? goal.epoch() : DISARMED) + " " + goal.role() + " " + report.instance();
         if (!key.equals(desired)) {
             desired = key;

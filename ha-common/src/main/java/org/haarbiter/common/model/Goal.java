@@ -60,6 +60,11 @@ public record Goal(
         return target instanceof RoleGoal.Primary primary ? primary.requiredAcks() : 0;
     }
 
+    /** True if this is the goal of a primary whose commits must wait for acks, and no drift has suspended that. */
+    public boolean commitsWait() {
+        return target instanceof RoleGoal.Primary primary && primary.requiredAcks() > 0 && !primary.driftPending();
+    }
+
     /** See {@link RoleGoal.Replica#primaryPosition}; null for any other role. */
     public @Nullable String primaryPosition() {
         return target instanceof RoleGoal.Replica replica ? replica.primaryPosition() : null;
