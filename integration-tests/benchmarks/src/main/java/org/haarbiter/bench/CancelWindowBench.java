@@ -80,20 +80,24 @@ public final class CancelWindowBench implements Callable<Integer> {
             insert(statement);
             Closeable partition =
                     topology.network().dropUntilClosed(List.of(topology.node(primary.name())), replicas, true, 100);
-            long startNanos = System.nanoTime();
             try (partition) {
-                try {
-                    insert(statement);
-                } catch (SQLRecoverableException e) {
-                    long elapsedNanos = System.nanoTime() - startNanos;
-                    if (elapsedNanos >= TIMEOUT.toNanos()) {
-                        throw new IllegalStateException("The agent did not reset the connection.", e);
-                    }
-                    return elapsedNanos / 1e6;
-                }
-                throw new IllegalStateException("A commit succeeded without a replica.");
+                return millisUntilReset(statement);
             }
         }
+    }
+
+    private double millisUntilReset(Statement statement) throws SQLException {
+        long startNanos = System.nanoTime();
+        try {
+            insert(statement);
+        } catch (SQLRecoverableException e) {
+            long elapsedNanos = System.nanoTime() - startNanos;
+            if (elapsedNanos >= TIMEOUT.toNanos()) {
+                throw new IllegalStateException("The agent did not reset the connection.", e);
+            }
+            return elapsedNanos / 1e6;
+        }
+        throw new IllegalStateException("A commit succeeded without a replica.");
     }
 
     private void insert(Statement statement) throws SQLException {
