@@ -342,7 +342,7 @@ final class InvariantChecker {
             history.externallyAcked.clear();
             history.recentWrites.clear();
         }
-        if (oldGroup == null && world.restores == 0) {
+        if (oldGroup == null && newGroup.epoch() == 1 && world.restores == 0) {
             // A member that had not reported when the adoption was proposed may have acknowledged writes since.
             excuseUncountedAck(
                     history,
