@@ -41,6 +41,11 @@ public final class KeyIds {
         return "0".repeat(Math.max(0, ID_DIGITS - digits.length())) + digits;
     }
 
+    /** True if the serial number begins with the certificate's key ID, as those of the built-in CA do. */
+    public static boolean isInSerial(X509Certificate certificate) {
+        return inSerial(certificate.getSerialNumber()).equals(of(certificate.getPublicKey()));
+    }
+
     /** The SHA-256 as 64 hexadecimal digits. */
     public static String sha256(byte[] bytes) {
         try {

@@ -152,6 +152,7 @@ public final class CaMaintenance implements AutoCloseable {
         Instant now = ca.clock().instant();
         // A longer chain depends on another master's intermediate, which could then not be revoked.
         if ((chain.size() > 1 || CertificateRenewer.isDue(chain.get(0), now))
+                && service.isMastersKey(name, chain.get(0))
                 && now.isAfter(intermediateRequestedAt.plus(INTERMEDIATE_RETRY))) {
             intermediateRequestedAt = now;
             renewIntermediate(chain.get(0));

@@ -108,7 +108,8 @@ public record CertificateAuthority(TlsDirectory files, String cluster, Clock clo
     /** Creates the root CA and this master's intermediate CA. */
     public void createRoot() throws IOException, GeneralSecurityException {
         KeyPair root = files.keyPair(rootKey());
-        X509v3CertificateBuilder builder = caBuilder("root", root.getPublic(), List.of(), ROOT_LIFETIME);
+        X509v3CertificateBuilder builder =
+                caBuilder("root", root.getPublic(), List.of(), ROOT_LIFETIME, MAX_INTERMEDIATES);
         files.write(files.ca(), Pem.encode(sign(builder, root.getPrivate(), List.of())));
         files.write(
                 intermediateFile(),
@@ -120,19 +121,21 @@ public record CertificateAuthority(TlsDirectory files, String cluster, Clock clo
      *
      * @throws GeneralSecurityException if the chain would be too long for TLS or for a company CA's constraints
      */
-    List<X509Certificate> issueIntermediate(PublicKey key) throws IOException, GeneralSecurityException {
+    public List<X509Certificate> issueIntermediate(PublicKey key) throws IOException, GeneralSecurityException {
         boolean byRoot = Files.exists(rootKey());
         List<X509Certificate> issuers =
                 byRoot ? Pem.readCertificates(files.ca()).subList(0, 1) : intermediate();
+        int pathLength = MAX_INTERMEDIATES - 1 - (byRoot ? 0 : issuers.size());
         for (int i = 0; i < issuers.size(); i++) {
-            if (issuers.get(i).getBasicConstraints() <= i || issuers.size() >= MAX_INTERMEDIATES) {
+            pathLength = Math.min(pathLength, issuers.get(i).getBasicConstraints() - i - 1);
+            if (pathLength < 0) {
                 throw new GeneralSecurityException(
                         "the path length of " + issuers.get(i).getSubjectX500Principal()
                                 + " allows no further CA; give the new master its own with --intermediate and --intermediate-key");
             }
         }
         return sign(
-                caBuilder("intermediate", key, issuers, INTERMEDIATE_LIFETIME),
+                caBuilder("intermediate", key, issuers, INTERMEDIATE_LIFETIME, pathLength),
                 Pem.readKey(byRoot ? rootKey() : intermediateKey()),
                 byRoot ? List.of() : issuers);
     }
@@ -216,10 +219,10 @@ public record CertificateAuthority(TlsDirectory files, String cluster, Clock clo
     }
 
     private X509v3CertificateBuilder caBuilder(
-            String kind, PublicKey key, List<X509Certificate> issuers, Duration lifetime)
+            String kind, PublicKey key, List<X509Certificate> issuers, Duration lifetime, int pathLength)
             throws IOException, GeneralSecurityException {
         return builder("CN=HA Arbiter " + kind + " CA " + KeyIds.of(key), key, issuers, lifetime)
-                .addExtension(Extension.basicConstraints, true, new BasicConstraints(true))
+                .addExtension(Extension.basicConstraints, true, new BasicConstraints(pathLength))
                 .addExtension(Extension.keyUsage, true, new KeyUsage(KeyUsage.keyCertSign));
     }
 

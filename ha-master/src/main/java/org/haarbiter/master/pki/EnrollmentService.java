@@ -201,6 +201,18 @@ public final class EnrollmentService {
     JoinResponse.Builder register(
             String name, List<X509Certificate> intermediate, JoinRequest request, InetAddress source)
             throws JoinRejectedException {
+        // The first master, and those that a restored log lacks, have their intermediate from the root or from a
+        // company CA.
+        boolean issuedByMaster = intermediate.stream()
+                .skip(1)
+                .anyMatch(issuer -> KeyIds.isInSerial(issuer)
+                        || state().holdersOf("").stream()
+                                .anyMatch(other -> other.keyId().equals(KeyIds.of(issuer.getPublicKey()))));
+        require(
+                !issuedByMaster || isMastersKey(name, intermediate.get(0)),
+                403,
+                "another master has issued the intermediate CA of " + name
+                        + ", and no token has enrolled it; run 'ha-master join' again");
         MasterAddresses addresses = addresses(request);
         Holder master = holder("", name, intermediate, addresses.hosts(), addresses);
         record(master, "", source);
@@ -246,6 +258,12 @@ public final class EnrollmentService {
                 hosts,
                 chain.get(0).getNotAfter().toInstant().toEpochMilli(),
                 addresses);
+    }
+
+    /** Whether the log has the key of this intermediate CA for the master of this name. */
+    boolean isMastersKey(String name, X509Certificate intermediate) {
+        Holder known = state().holder("", name);
+        return known != null && known.keyId().equals(KeyIds.of(intermediate.getPublicKey()));
     }
 
     /** Whether the log has this holder. An expiry within a day counts, so that repeated requests cannot flood the log. */

@@ -181,9 +181,18 @@ public final class JoinServer implements AutoCloseable {
                         http, agent.group(1), () -> service.renewAgent(agent.group(1), agent.group(2), leaf, source));
             }
             case RENEW_INTERMEDIATE -> {
-                X509Certificate intermediate = peerChain(http, tls.anyMaster()).get(1);
+                List<X509Certificate> chain = peerChain(http, tls.anyMaster());
+                X509Certificate intermediate = chain.get(1);
                 requireOwn(intermediate);
                 require(Files.exists(ca.rootKey()), 503, "this master does not have the root key");
+                // A master can sign any sub-CA. Once the root had signed that too, it would outlive the master's
+                // revocation unseen.
+                String name = identity(chain.get(0)).group(2);
+
+                require(
+                        service.isMastersKey(name, intermediate),
+                        403,
+                        "the log does not have this intermediate CA for master " + name);
                 yield throttled(
                         http,
                         "",
@@ -228,10 +237,7 @@ public final class JoinServer implements AutoCloseable {
 
     /** Renewing a company CA's certificate would let it escape its expiry, and the revocation of its serial number. */
     private static void requireOwn(X509Certificate certificate) throws JoinRejectedException {
-        require(
-                KeyIds.inSerial(certificate.getSerialNumber()).equals(KeyIds.of(certificate.getPublicKey())),
-                403,
-                "another CA has issued the certificate, and must renew it");
+        require(KeyIds.isInSerial(certificate), 403, "another CA has issued the certificate, and must renew it");
     }
 
     private static Matcher identity(X509Certificate certificate) {

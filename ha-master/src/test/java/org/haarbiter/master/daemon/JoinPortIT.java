@@ -13,6 +13,7 @@ import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.security.cert.X509Certificate;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -34,6 +35,7 @@ import org.haarbiter.common.join.JoinRoute;
 import org.haarbiter.common.join.JoinToken;
 import org.haarbiter.common.join.JoinTransport;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.MasterAddresses;
 import org.haarbiter.common.model.Roster;
 import org.haarbiter.common.polling.Eventually;
 import org.haarbiter.common.protocol.FormatVersion;
@@ -48,6 +50,7 @@ import org.haarbiter.master.codec.StateCodec;
 import org.haarbiter.master.core.enrollment.Enrollments;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.EnrollmentEntries;
+import org.haarbiter.master.pki.CertificateAuthority;
 import org.haarbiter.master.pki.EnrollmentService;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
@@ -149,6 +152,46 @@ class JoinPortIT {
         assertThat(send(anonymous(), JoinRoute.RENEW_AGENT, request).status()).isEqualTo(403);
         assertThat(send(anonymous(), JoinRoute.TOKEN, request).body().getSettings())
                 .isEmpty();
+    }
+
+    @Test
+    void rootSignsOnlyTheRecordedIntermediateOfAMaster() throws Exception {
+        JoinRequest.Builder request = JoinRequest.newBuilder();
+        TlsContext genuine = TlsContext.load(master.ca.files().settings(null, null));
+        String renewed = send(JoinTransport.of(genuine), JoinRoute.RENEW_INTERMEDIATE, request)
+                .body()
+                .getChain();
+        assertThat(Pem.parseCertificates(renewed).get(0).getBasicConstraints())
+                .as("the path length")
+                .isEqualTo(6);
+
+        // A thief of the master's intermediate signs a sub-CA, and master certificates below it.
+        Files.createDirectories(files("thief").path());
+        CertificateAuthority thief = new CertificateAuthority(files("thief"), master.ca.cluster(), master.ca.clock());
+        Files.copy(master.ca.intermediateKey(), thief.intermediateKey(), StandardCopyOption.COPY_ATTRIBUTES);
+        Files.copy(master.ca.intermediateFile(), thief.intermediateFile());
+        for (String name : List.of("m1", "unknown")) {
+            TlsDirectory files = files(name);
+            Files.createDirectories(files.path());
+            Files.copy(master.ca.files().ca(), files.ca());
+            CertificateAuthority subCa = new CertificateAuthority(files, master.ca.cluster(), master.ca.clock());
+            files.write(
+                    subCa.intermediateFile(),
+                    Pem.encode(thief.issueIntermediate(
+                            files.keyPair(subCa.intermediateKey()).getPublic())));
+            subCa.renewLocalCertificates(name, List.of(host));
+            JoinRequest.Builder registration = JoinRequest.newBuilder()
+                    .setAddresses(EnrollmentService.toMessage(
+                            MasterAddresses.parse(host + ":1", host + ":2", host + ":3", "", "", "")));
+            assertThat(send(JoinTransport.of(tls(name)), JoinRoute.REGISTER, registration)
+                            .body()
+                            .getError())
+                    .contains("no token has enrolled it");
+            assertThat(send(JoinTransport.of(tls(name)), JoinRoute.RENEW_INTERMEDIATE, request)
+                            .body()
+                            .getError())
+                    .isEqualTo("the log does not have this intermediate CA for master " + name);
+        }
     }
 
     @Test
