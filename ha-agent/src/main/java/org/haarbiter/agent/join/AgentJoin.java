@@ -219,8 +219,14 @@ final class AgentJoin {
                     "-o",
                     server.user(),
                     layout.stateDirectory().toString());
-            // As that user, who could have placed a link there.
+            // As that user, who could have placed a link there. The user can take the process over, so it gets neither
+            // root's terminal nor the token.
             HostChanges.run(
+                    "setsid",
+                    "--wait",
+                    "env",
+                    "-i",
+                    "PATH=/usr/sbin:/usr/bin:/sbin:/bin",
                     "runuser",
                     "-u",
                     server.user(),

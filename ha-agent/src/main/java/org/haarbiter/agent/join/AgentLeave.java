@@ -21,14 +21,13 @@ final class AgentLeave {
         ListeningProcess process = ServerSetups.find(server.port());
         process.requireUser(server.user());
         try (ServerSetup setup = ServerSetups.open(process, options)) {
-            if (isAdopted(layout, server, setup)) {
-                if (!options.has("--force")) {
-                    throw new JoinException(
-                            "The group " + layout.group() + " is adopted. Without its agent this server would stay"
-                                    + " read-only after a restart, and commits could hang. Run 'hactl release "
-                                    + layout.group() + "' first.");
-                }
-                changes.note("  kept: the server settings of the adoption; the server still starts fenced");
+            if (options.has("--force")) {
+                changes.note("  kept: any server settings of an adoption; with those, the server still starts fenced");
+            } else if (isAdopted(layout, server, setup)) {
+                throw new JoinException(
+                        "The group " + layout.group() + " is adopted. Without its agent this server would stay"
+                                + " read-only after a restart, and commits could hang. Run 'hactl release "
+                                + layout.group() + "' first.");
             }
             changes.execute("systemctl", "disable", "--now", layout.unit());
             changes.delete(layout.settings());

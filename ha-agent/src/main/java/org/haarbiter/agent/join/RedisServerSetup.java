@@ -116,15 +116,13 @@ final class RedisServerSetup implements ServerSetup {
     static Path editableConfigFile(Path file, String serverUser) throws IOException, JoinException {
         Path real = file.toRealPath();
         if (!real.equals(file.normalize()) && !Files.getOwner(real).getName().equals(serverUser)) {
-            for (Path part = file.getParent(); part != null; part = part.getParent()) {
-                try {
-                    SqlConfigInstaller.requireTrusted(part);
-                } catch (JoinException e) {
-                    throw new JoinException(
-                            file + " leads to " + real + " through a link that another user can replace."
-                                    + " If that is the server's file, name it with --server-config.",
-                            e);
-                }
+            try {
+                TrustedPaths.resolve(file);
+            } catch (JoinException e) {
+                throw new JoinException(
+                        file + " leads to " + real + " through a link that another user can replace."
+                                + " If that is the server's file, name it with --server-config.",
+                        e);
             }
         }
         return real;

@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  * Installs a MySQL or MariaDB option file. Programs that run as root read option files too, so no setting is accepted
  * that names a user, a program or an arbitrary library.
  *
- * @param mainFile the last option file that the server reads by default
+ * @param mainFile the last option file that the server reads by default. It is checked at each use, because a reboot can free its name
  * @param section the option group of this server
  * @param dataDirectory the server's data directory
  * @param hooksDropIn where the equivalent of {@code conf/mysql-start.conf} and {@code conf/mysql-stop.conf} goes; null for MariaDB
@@ -61,15 +61,17 @@ record SqlConfigInstaller(
                 throw new JoinException("'" + line + "' is not a setting that the agent may install.");
             }
         }
+        Path real = TrustedPaths.resolve(mainFile);
         // This encoding preserves every byte of the operator's file.
-        String before = Files.readString(mainFile, StandardCharsets.ISO_8859_1);
+        String before = Files.readString(real, StandardCharsets.ISO_8859_1);
+        List<Path> installed = installedFiles(before);
         String include = "\n!include " + besideMainFile() + "\n";
         String original = before.endsWith(include)
                 ? before.substring(0, before.length() - include.length())
                 : before.replace(include, "\n");
         Path target = lines.isEmpty() ? null : lastRead(original);
         if (target != null) {
-            requireTrusted(Objects.requireNonNull(target.getParent()));
+            TrustedPaths.resolve(Objects.requireNonNull(target.getParent()));
             HostChanges.replace(
                     target,
                     "# Written by 'hactl adopt', and removed by 'hactl release'.\n[" + section + "]\n"
@@ -78,9 +80,9 @@ record SqlConfigInstaller(
         }
         String after = besideMainFile().equals(target) ? original + include : original;
         if (!after.equals(before)) {
-            replaceMainFile(after);
+            replaceMainFile(real, after);
         }
-        for (Path file : candidates()) {
+        for (Path file : installed) {
             if (!file.equals(target)) {
                 Files.deleteIfExists(file);
             }
@@ -108,37 +110,15 @@ record SqlConfigInstaller(
     }
 
     @Override
-    public boolean isInstalled() throws IOException {
-        for (Path file : candidates()) {
+    public boolean isInstalled() throws IOException, JoinException {
+        for (Path file :
+                installedFiles(Files.readString(TrustedPaths.resolve(mainFile), StandardCharsets.ISO_8859_1))) {
             // A release may keep the binary log enabled, which needs no agent.
-            if (Files.exists(file)
-                    && !Files.readAllLines(file).stream().allMatch(line -> line.matches("(#|\\[|log_bin).*"))) {
+            if (!Files.readAllLines(file).stream().allMatch(line -> line.matches("(#|\\[|log_bin).*"))) {
                 return true;
             }
         }
         return false;
-    }
-
-    /** Rejects a path that another user could redirect, and so make root write elsewhere. */
-    static void requireTrusted(Path path) throws IOException, JoinException {
-        Path real = path.toRealPath();
-        for (Path part = path; part != null; part = part.getParent()) {
-            if (Files.isSymbolicLink(part)) {
-                requireTrusted(Objects.requireNonNull(part.getParent()));
-                requireTrusted(part.resolveSibling(Files.readSymbolicLink(part)));
-            }
-        }
-        for (Path part = real; part != null; part = part.getParent()) {
-            String owner = Files.getOwner(part).getName();
-            int mode = (Integer) Files.getAttribute(part, "unix:mode");
-            boolean sticky = (mode & 01000) != 0;
-            if (!(owner.equals("root") || owner.equals(System.getProperty("user.name")))
-                    || ((mode & 022) != 0 && !sticky)) {
-                throw new JoinException(
-                        part + " must be writable only by root, because root installs the server's settings there."
-                                + " Run: chown root " + part + " && chmod go-w " + part);
-            }
-        }
     }
 
     /** A file in the final {@code !includedir} if nothing is read after it; that leaves the operator's files unchanged. */
@@ -158,14 +138,21 @@ record SqlConfigInstaller(
         return besideMainFile();
     }
 
-    private List<Path> candidates() throws IOException {
-        return Stream.concat(
+    /** The files of earlier installations. */
+    private List<Path> installedFiles(String mainText) throws IOException, JoinException {
+        List<Path> files = Stream.concat(
                         Stream.of(besideMainFile()),
-                        Files.readAllLines(mainFile, StandardCharsets.ISO_8859_1).stream()
+                        mainText.lines()
                                 .map(String::strip)
                                 .filter(line -> line.startsWith(INCLUDE_DIRECTORY))
                                 .map(this::inIncludedDirectory))
+                .filter(Files::exists)
                 .toList();
+        for (Path file : files) {
+            TrustedPaths.resolve(Objects.requireNonNull(file.getParent()));
+            TrustedPaths.resolve(file);
+        }
+        return files;
     }
 
     private Path inIncludedDirectory(String directive) {
@@ -179,9 +166,7 @@ record SqlConfigInstaller(
         return mainFile.resolveSibling("ha-arbiter-" + layout.group() + ".cnf");
     }
 
-    private void replaceMainFile(String text) throws IOException, JoinException {
-        Path file = mainFile.toRealPath();
-        requireTrusted(file);
+    private static void replaceMainFile(Path file, String text) throws IOException {
         Path temp = file.resolveSibling(file.getFileName() + ".ha-arbiter-new");
         Files.copy(file, temp, StandardCopyOption.COPY_ATTRIBUTES, StandardCopyOption.REPLACE_EXISTING);
         Files.writeString(temp, text, StandardCharsets.ISO_8859_1);

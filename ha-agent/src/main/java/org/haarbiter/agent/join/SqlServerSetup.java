@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.haarbiter.agent.daemon.AgentSettings;
 import org.haarbiter.agent.engine.mysql.SqlEngineSettings;
@@ -21,6 +22,7 @@ import org.haarbiter.agent.engine.mysql.client.SqlDialect;
 import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
 import org.haarbiter.common.join.JoinException;
 import org.haarbiter.common.settings.Credentials;
+import org.jspecify.annotations.Nullable;
 
 /** Joins a MySQL or MariaDB server, through its Unix socket. */
 final class SqlServerSetup implements ServerSetup {
@@ -120,19 +122,29 @@ final class SqlServerSetup implements ServerSetup {
 
     @Override
     public List<String> configTarget() throws IOException, JoinException {
-        Path file = options.path("--server-config");
-        if (file == null) {
-            file = Stream.of(
-                            process.option("--defaults-file"),
-                            process.option("--defaults-extra-file"),
-                            "/etc/mysql/my.cnf",
-                            "/etc/my.cnf")
-                    .filter(Objects::nonNull)
-                    .map(Path::of)
-                    .filter(path -> !path.isAbsolute() || Files.exists(path))
-                    .findFirst()
-                    .orElse(null);
-        }
+        return configTarget(process, options.path("--server-config"), this::unitCommand);
+    }
+
+    /** The command line and the variables of the server's unit, as root has configured them. */
+    private String unitCommand() throws IOException, JoinException {
+        String given = options.text("--unit");
+        String unit = given == null ? process.unit() : given;
+        return HostChanges.unitProperty(unit, "ExecStart") + " " + HostChanges.unitProperty(unit, "Environment");
+    }
+
+    /** Asks systemd how it starts the server. */
+    interface UnitCommand {
+        String read() throws IOException, JoinException;
+    }
+
+    /**
+     * The option file and the option group. The server can overwrite its own arguments, so a file in them counts only if its unit names it too.
+     *
+     * @param given the file that the operator has named; null to find it
+     */
+    static List<String> configTarget(ListeningProcess process, @Nullable Path given, UnitCommand unit)
+            throws IOException, JoinException {
+        Path file = given == null ? findOptionFile(process, unit) : given;
         if (file == null
                 || !file.isAbsolute()
                 || !Files.isRegularFile(file)
@@ -140,9 +152,39 @@ final class SqlServerSetup implements ServerSetup {
             throw new JoinException("Cannot find the option file " + (file == null ? "" : file + " ") + "of " + process
                     + ". Name the one that it reads last with --server-config.");
         }
-        SqlConfigInstaller.requireTrusted(file);
-        return List.of(
-                file.toString(), "mysqld" + Objects.requireNonNullElse(process.option("--defaults-group-suffix"), ""));
+        TrustedPaths.resolve(file);
+        if (file.toString().chars().anyMatch(Character::isISOControl)) {
+            throw new JoinException("The path of the option file must not contain control characters.");
+        }
+        String suffix = Objects.requireNonNullElse(process.option("--defaults-group-suffix"), "");
+        if (!suffix.matches("[\\w.@-]{0,64}")) {
+            throw new JoinException("The --defaults-group-suffix of " + process
+                    + " must have at most 64 letters, digits and characters of '_.@-'.");
+        }
+        return List.of(file.toString(), "mysqld" + suffix);
+    }
+
+    private static @Nullable Path findOptionFile(ListeningProcess process, UnitCommand unit)
+            throws IOException, JoinException {
+        for (String option : List.of("--defaults-file", "--defaults-extra-file")) {
+            String value = process.option(option);
+            if (value == null) {
+                continue;
+            }
+            if (!Pattern.compile(Pattern.quote(option + "=" + value) + "([\\s\"']|$)")
+                    .matcher(unit.read())
+                    .find()) {
+                throw new JoinException(
+                        process + " has a " + option + " that is not in the ExecStart or Environment of its service."
+                                + " Name the option file that it reads last with --server-config.");
+            }
+            return Path.of(value);
+        }
+        return Stream.of("/etc/mysql/my.cnf", "/etc/my.cnf")
+                .map(Path::of)
+                .filter(Files::exists)
+                .findFirst()
+                .orElse(null);
     }
 
     @Override

@@ -1,11 +1,14 @@
 package org.haarbiter.agent.join;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
@@ -94,6 +97,31 @@ class RootHelperTest {
         mainFile("");
         Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwxrwx---"));
         assertThat(configure("read_only=ON")).contains("must be writable only by root");
+    }
+
+    @Test
+    void rejectsAStickyDirectory() throws Exception {
+        mainFile("");
+        Files.setAttribute(directory, "unix:mode", 01777);
+        assertThat(configure("read_only=ON")).contains("must be writable only by root");
+    }
+
+    @Test
+    void readsNoFileThroughAnotherUsersLink() throws Exception {
+        assumeTrue(System.getProperty("user.name").equals("root"), "only root can change a link's owner");
+        Path real = Files.createDirectory(directory.resolve("etc"));
+        Files.move(mainFile(""), real.resolve("my.cnf"));
+        Files.setAttribute(real, "unix:mode", 0755);
+        Files.setAttribute(directory, "unix:mode", 01777);
+        Path link = Files.createSymbolicLink(directory.resolve("d"), real);
+        ConfigInstaller installer = new SqlConfigInstaller(
+                new AgentLayout("orders"), link.resolve("my.cnf"), "mysqld", "/var/lib/mysql", null);
+        assertThat(installer.isInstalled()).isFalse();
+
+        Files.setAttribute(link, "unix:uid", 65_534, LinkOption.NOFOLLOW_LINKS);
+        assertThatThrownBy(() -> installer.install(List.of()))
+                .hasMessageStartingWith(link + " must be writable only by root");
+        assertThatThrownBy(installer::isInstalled).hasMessageStartingWith(link + " must be writable only by root");
     }
 
     private Path mainFile(String text) throws IOException {

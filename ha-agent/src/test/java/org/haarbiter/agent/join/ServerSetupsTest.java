@@ -33,13 +33,35 @@ class ServerSetupsTest {
                 .hasMessageContaining("must belong to other");
         assertThatThrownBy(() -> RedisServerSetup.editableConfigFile(link, "other"))
                 .hasMessageContaining("--server-config");
-        assertThatThrownBy(() -> SqlConfigInstaller.requireTrusted(link)).hasMessageContaining("writable only by root");
+        assertThatThrownBy(() -> TrustedPaths.resolve(link)).hasMessageContaining("writable only by root");
         assertThat(RedisServerSetup.editableAclFile(link, System.getProperty("user.name")))
                 .isEqualTo(victim);
 
         Path trusted = Files.createSymbolicLink(directory.resolve("trusted"), victim.getFileName());
         assertThat(RedisServerSetup.editableConfigFile(trusted, "other")).isEqualTo(victim);
-        SqlConfigInstaller.requireTrusted(Files.createSymbolicLink(directory.resolve("my.cnf"), trusted));
+        assertThat(TrustedPaths.resolve(Files.createSymbolicLink(directory.resolve("my.cnf"), trusted)))
+                .isEqualTo(victim);
+    }
+
+    @Test
+    void optionFileInTheServersArgumentsMustBeInItsUnit(@TempDir Path directory) throws Exception {
+        Path file = Files.createFile(directory.resolve("my.cnf"));
+        Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rw-r--r--"));
+        String option = "--defaults-file=" + file;
+        ListeningProcess server = withArguments(option);
+        assertThat(SqlServerSetup.configTarget(server, null, () -> "{ argv[]=/usr/sbin/mysqld " + option + " ; }"))
+                .containsExactly(file.toString(), "mysqld");
+        for (String unit : List.of("{ argv[]=/usr/sbin/mysqld ; }", option + ".d/other.cnf")) {
+            assertThatThrownBy(() -> SqlServerSetup.configTarget(server, null, () -> unit))
+                    .hasMessageContaining("--server-config");
+        }
+        assertThatThrownBy(() -> SqlServerSetup.configTarget(
+                        withArguments("--defaults-group-suffix=]\nuser=root"), file, () -> ""))
+                .hasMessageContaining("must have at most");
+    }
+
+    private static ListeningProcess withArguments(String argument) {
+        return new ListeningProcess(1, List.of("mysqld", argument), List.of(), List.of(new InetSocketAddress(3306)));
     }
 
     @Test
