@@ -11,6 +11,7 @@ import java.util.stream.Collectors;
 import org.haarbiter.common.api.Backup;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MasterAddresses;
+import org.haarbiter.common.os.DirectoryOwner;
 import org.haarbiter.common.tls.TlsContext;
 import org.haarbiter.common.tls.TlsSettings;
 import org.haarbiter.master.codec.StateCodec;
@@ -116,7 +117,12 @@ final class DisasterRecovery {
         out.println("The log of " + settings.name() + " is empty.");
     }
 
+    /** A backup is read before this, so it may be readable only by root. */
     private OfflineLog open() throws RaftStartException, IOException {
+        Path directory = settings.storage().dataDirectory();
+        DirectoryOwner.become(directory)
+                .ifPresent(uid -> out.println("Continuing as user " + uid
+                        + ", the first user other than root who owns a part of " + directory + "."));
         TlsSettings tls = settings.security().tls();
         return new OfflineLog(MasterNode.raftSettings(settings, tls == null ? null : TlsContext.load(tls)));
     }

@@ -19,10 +19,7 @@ import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
-import java.nio.file.LinkOption;
 import java.nio.file.Path;
-import java.nio.file.attribute.PosixFileAttributeView;
-import java.nio.file.attribute.PosixFileAttributes;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Collection;
@@ -31,7 +28,6 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
-import java.util.stream.Stream;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.protocol.LastIndexRequest;
 import org.haarbiter.common.protocol.LastIndexResponse;
@@ -80,10 +76,6 @@ public final class OfflineLog implements AutoCloseable {
 
     private final RaftSettings settings;
     private final RaftDataDirectory directory;
-    private final PosixFileAttributes owner;
-
-    /** The data directory, or the outermost of its parents that had to be created. */
-    private final Path outermost;
 
     /**
      * Locks the data directory, and creates it if it is missing.
@@ -93,14 +85,6 @@ public final class OfflineLog implements AutoCloseable {
     public OfflineLog(RaftSettings settings) throws RaftStartException, IOException {
         this.settings = settings;
         Path path = settings.dataDirectory().toAbsolutePath();
-        Path existing = path;
-        Path created = path;
-        while (!Files.exists(existing) && existing.getParent() != null) {
-            created = existing;
-            existing = existing.getParent();
-        }
-        this.owner = Files.readAttributes(existing, PosixFileAttributes.class);
-        this.outermost = created;
         if (!Files.exists(path)) {
             // Use default permissions: on a new host, the master's user must be able to traverse the parents later.
             Files.createDirectories(path.resolveSibling(""));
@@ -300,25 +284,9 @@ public final class OfflineLog implements AutoCloseable {
         return storage;
     }
 
-    /** Unlocks the directory. If this process runs as root, it first gives the files that it created to the directory's owner. */
+    /** Unlocks the directory. */
     @Override
     public void close() throws IOException {
-        try (directory) {
-            if (!System.getProperty("user.name").equals("root")) {
-                return;
-            }
-            List<Path> files;
-            try (Stream<Path> walk = Files.walk(outermost.toRealPath())) {
-                files = walk.toList();
-            }
-            for (Path file : files) {
-                PosixFileAttributeView view =
-                        Files.getFileAttributeView(file, PosixFileAttributeView.class, LinkOption.NOFOLLOW_LINKS);
-                if (!view.getOwner().equals(owner.owner())) {
-                    view.setOwner(owner.owner());
-                    view.setGroup(owner.group());
-                }
-            }
-        }
+        directory.close();
     }
 }

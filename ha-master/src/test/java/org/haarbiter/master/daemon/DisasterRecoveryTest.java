@@ -10,6 +10,8 @@ import java.io.OutputStream;
 import java.io.PrintStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.stream.Stream;
@@ -27,6 +29,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class DisasterRecoveryTest {
+    private static final int NOBODY = 65_534;
+
     private final StateCodec codec = new StateCodec();
 
     @TempDir
@@ -133,16 +137,76 @@ class DisasterRecoveryTest {
     }
 
     @Test
-    void restoreAsRootAssignsFilesToParentDirectoryOwner() throws Exception {
-        assumeTrue(System.getProperty("user.name").equals("root"), "only root can change a file's owner");
-        int nobodyUid = 65_534;
-        Files.setAttribute(directory, "unix:uid", nobodyUid);
-        recovery.restore(backup("test"), false);
-        try (Stream<Path> files = Files.walk(directory.resolve("master"))) {
+    void rootRestoresAsTheDirectorysOwner() throws Exception {
+        Path home = serviceUsersDirectory();
+        Path backup = backup("test");
+        Files.setAttribute(backup, "unix:mode", 0600);
+        assertThat(runAsRoot("restore", backup.toString())).contains("Next: start this master.");
+        try (Stream<Path> files = Files.walk(home)) {
             assertThat(files)
                     .hasSizeGreaterThan(5)
                     .allSatisfy(file ->
-                            assertThat(Files.getAttribute(file, "unix:uid")).isEqualTo(nobodyUid));
+                            assertThat(Files.getAttribute(file, "unix:uid")).isEqualTo(NOBODY));
         }
+    }
+
+    @Test
+    void rootFollowsNoLinkOfTheServiceUser() throws Exception {
+        Path home = serviceUsersDirectory();
+        Path rootsDirectory = Files.createDirectory(directory.resolve("etc"));
+        Files.setAttribute(rootsDirectory, "unix:mode", 0755);
+        Path victim = Files.writeString(rootsDirectory.resolve("write-probe"), "kept");
+        Files.createSymbolicLink(home.resolve("raft"), rootsDirectory);
+        assertThat(runAsRoot("reset")).contains("the data directory " + data + " cannot be");
+        assertThat(victim).hasContent("kept");
+
+        Files.setAttribute(home, "unix:uid", 0);
+        Files.setAttribute(home, "unix:mode", 0777);
+        assertThatThrownBy(recovery::reset).hasMessageContaining("other users can write it");
+        assertThat(victim).hasContent("kept");
+    }
+
+    private Path serviceUsersDirectory() throws IOException {
+        assumeTrue(System.getProperty("user.name").equals("root"), "only root can change a file's owner");
+        Files.setAttribute(directory, "unix:mode", 0755);
+        return Files.setAttribute(Files.createDirectory(directory.resolve("master")), "unix:uid", NOBODY);
+    }
+
+    /** Runs the command in its own process, which gives up root. */
+    private String runAsRoot(String... arguments) throws IOException {
+        List<String> command = new ArrayList<>(List.of(
+                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+                "-XX:TieredStopAtLevel=1",
+                "-cp",
+                readableClassPath(),
+                MasterMain.class.getName()));
+        command.addAll(List.of(arguments));
+        command.addAll(List.of("--config", directory.resolve("ha-master.yaml").toString()));
+        return new String(
+                new ProcessBuilder(command)
+                        .redirectErrorStream(true)
+                        .start()
+                        .getInputStream()
+                        .readAllBytes(),
+                UTF_8);
+    }
+
+    /** A copy of the class path. The checkout and Maven's repository may be readable only by root, unlike a package. */
+    private String readableClassPath() throws IOException {
+        List<String> copies = new ArrayList<>();
+        for (String entry : System.getProperty("java.class.path").split(":", -1)) {
+            Path source = Path.of(entry);
+            if (entry.isEmpty() || !Files.exists(source)) {
+                continue;
+            }
+            Path copy = directory.resolve("entry" + copies.size());
+            try (Stream<Path> files = Files.walk(source)) {
+                for (Path file : files.toList()) {
+                    Files.setAttribute(Files.copy(file, copy.resolve(source.relativize(file))), "unix:mode", 0755);
+                }
+            }
+            copies.add(copy.toString());
+        }
+        return String.join(":", copies);
     }
 }
