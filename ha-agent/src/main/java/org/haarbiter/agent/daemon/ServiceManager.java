@@ -8,6 +8,7 @@ import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import org.haarbiter.agent.process.ChildProcesses;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.systemd.SystemdNotifier;
 import org.jspecify.annotations.Nullable;
@@ -133,9 +134,9 @@ final class ServiceManager {
         }
         Process process = null;
         try {
-            process = new ProcessBuilder("systemctl", "show", "--property=MainPID,ExecStopPost", unit)
-                    .redirectErrorStream(true)
-                    .start();
+            process = ChildProcesses.start(
+                    new ProcessBuilder("systemctl", "show", "--property=MainPID,ExecStopPost", unit)
+                            .redirectErrorStream(true));
             process.getOutputStream().close();
             // Killing systemctl also unblocks the read.
             Process systemctl = process;

@@ -7,6 +7,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import org.haarbiter.agent.process.ChildProcesses;
 import org.haarbiter.common.settings.SettingsSection;
 import org.jspecify.annotations.Nullable;
 
@@ -74,11 +75,10 @@ public record ServerCommands(
         try (TempFile stdin = new TempFile();
                 TempFile output = new TempFile()) {
             Files.writeString(stdin.path, input);
-            Process process = new ProcessBuilder("/bin/sh", "-c", command)
+            Process process = ChildProcesses.start(new ProcessBuilder("/bin/sh", "-c", command)
                     .redirectInput(stdin.path.toFile())
                     .redirectErrorStream(true)
-                    .redirectOutput(output.path.toFile())
-                    .start();
+                    .redirectOutput(output.path.toFile()));
             int exitCode = await(process, operation, deadlineNanos);
             if (exitCode != 0) {
                 throw new EngineException(operation + " exited with code " + exitCode + ": " + tail(output.path));

@@ -25,6 +25,7 @@ import org.haarbiter.agent.engine.ServerCommands;
 import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
+import org.haarbiter.agent.process.ChildProcesses;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.os.DaemonThreads;
@@ -228,7 +229,7 @@ public final class BackupServer implements AutoCloseable {
         try {
             Files.createDirectories(workDirectory);
             writeOptions(optionFile);
-            Process process = new ProcessBuilder(ExternalTools.atLowPriority(List.of(
+            Process process = ChildProcesses.start(new ProcessBuilder(ExternalTools.atLowPriority(List.of(
                             program.toString(),
                             "--defaults-file=" + optionFile,
                             "--backup",
@@ -236,8 +237,7 @@ public final class BackupServer implements AutoCloseable {
                             "--target-dir=" + workDirectory)))
                     .redirectInput(
                             ProcessBuilder.Redirect.from(Path.of("/dev/null").toFile()))
-                    .redirectError(errorLog.toFile())
-                    .start();
+                    .redirectError(errorLog.toFile()));
             transfer.process = process;
             byte[] chunk = new byte[BackupConnection.MAX_FRAME_BYTES];
             try (InputStream stream = process.getInputStream()) {

@@ -10,6 +10,7 @@ import java.util.Locale;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.ServerCommands;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
+import org.haarbiter.agent.process.ChildProcesses;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -74,10 +75,9 @@ public final class ExternalTools {
     private static String version(Path program) throws EngineException {
         Path output = createTempFile("version");
         try {
-            Process process = new ProcessBuilder(program.toString(), NO_DEFAULTS, "--version")
+            Process process = ChildProcesses.start(new ProcessBuilder(program.toString(), NO_DEFAULTS, "--version")
                     .redirectErrorStream(true)
-                    .redirectOutput(output.toFile())
-                    .start();
+                    .redirectOutput(output.toFile()));
             ServerCommands.await(
                     process, program.getFileName() + " --version", System.nanoTime() + VERSION_TIMEOUT_NANOS);
             return Files.readString(output, StandardCharsets.ISO_8859_1).strip();
@@ -105,12 +105,11 @@ public final class ExternalTools {
         Path errorLog = createTempFile("stderr");
         String name = String.valueOf(Path.of(command.get(0)).getFileName());
         try {
-            Process process = new ProcessBuilder(atLowPriority(command))
+            Process process = ChildProcesses.start(new ProcessBuilder(atLowPriority(command))
                     .redirectInput(
                             ProcessBuilder.Redirect.from(Path.of("/dev/null").toFile()))
                     .redirectOutput(ProcessBuilder.Redirect.appendTo(output.toFile()))
-                    .redirectError(errorLog.toFile())
-                    .start();
+                    .redirectError(errorLog.toFile()));
             int exitCode = ServerCommands.await(process, operation + ": " + name, deadlineNanos);
             if (exitCode != 0) {
                 throw new EngineException(operation + ": " + name + " exited with code " + exitCode + ": "

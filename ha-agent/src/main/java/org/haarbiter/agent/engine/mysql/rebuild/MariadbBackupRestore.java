@@ -26,6 +26,7 @@ import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
 import org.haarbiter.agent.engine.mysql.replication.UnmanagedChannels;
+import org.haarbiter.agent.process.ChildProcesses;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.position.MariadbGtidSet;
 import org.haarbiter.common.os.DaemonThreads;
@@ -247,10 +248,9 @@ public final class MariadbBackupRestore {
     private void receive(BackupConnection connection, BackupHeader header, List<String> extractCommand)
             throws IOException, EngineException {
         Path errorLog = ExternalTools.createTempFile("unpack");
-        Process extractor = new ProcessBuilder(ExternalTools.atLowPriority(extractCommand))
+        Process extractor = ChildProcesses.start(new ProcessBuilder(ExternalTools.atLowPriority(extractCommand))
                 .redirectOutput(ProcessBuilder.Redirect.DISCARD)
-                .redirectError(errorLog.toFile())
-                .start();
+                .redirectError(errorLog.toFile()));
         // A hung disk blocks mbstream, which in turn blocks this thread.
         try (DeadlineTimer timer = new DeadlineTimer(deadline, extractor, connection)) {
             try (OutputStream out = extractor.getOutputStream()) {
