@@ -474,6 +474,7 @@ fi
                     <exclude>io.opentelemetry:opentelemetry-api:[,1.62.0)</exclude>
                     <exclude>org.apache.commons:commons-lang3:[,3.18.0)</exclude>
                     <exclude>org.assertj:assertj-core:[,3.27.7)</exclude>
+                    <exclude>org.bouncycastle:*:[,1.85)</exclude>
                   </excludes>
                 </bannedDependencies>
               </rules>
