@@ -212,6 +212,17 @@
               <goals><goal>copy-dependencies</goal></goals>
               <configuration><outputDirectory>${project.build.directory}/lib</outputDirectory><includeScope>runtime</includeScope></configuration>
             </execution>
+            <execution>
+              <!-- scripts/launch.sh loads JNA's native library from there. -->
+              <id>native-lib</id><phase>prepare-package</phase>
+              <goals><goal>unpack-dependencies</goal></goals>
+              <configuration>
+                <outputDirectory>${project.build.directory}/lib</outputDirectory>
+                <includeScope>runtime</includeScope>
+                <includeArtifactIds>jna</includeArtifactIds>
+                <includes>**/linux-x86-64/*,**/linux-aarch64/*,**/linux-ppc64le/*,**/linux-riscv64/*,**/linux-s390x/*</includes>
+              </configuration>
+            </execution>
           </executions>
         </plugin>
         <plugin>

@@ -50,11 +50,19 @@ launch() {
   shift
   local jar libraries archive more
   find_program "$module"
+  # JNA would unpack its native library into the user's home, where the database, which runs as the same user, could replace it. An image
+  # has no such directory, and shares no home.
+  if [ -d "$libraries/com/sun/jna" ]; then
+    local cpu=${HOSTTYPE/x86_64/x86-64}
+    flags+=("-Djna.boot.library.path=$libraries/com/sun/jna/linux-${cpu/powerpc/ppc}" -Djna.nounpack=true)
+  fi
   read -ra more <<<"${HA_ARBITER_JAVA_OPTIONS:-}"
   flags+=(${more[@]+"${more[@]}"})
   # The JVM would reject an archive from another build, with a warning.
   if [ -n "${HA_ARBITER_ARCHIVE_TO:-}" ]; then
     flags+=("-XX:ArchiveClassesAtExit=$HA_ARBITER_ARCHIVE_TO" -Xlog:cds=error -Xlog:cds+dynamic=error)
+  elif [ "$EUID" = 0 ] && [ "$archive" = "$home/ha-master.jsa" ] && [ -z "${NOTIFY_SOCKET:-}" ]; then
+    : # The package's service user has created the archive, so root's commands must not run its code.
   elif [ "$archive" -nt "$jar" ]; then
     flags+=("-XX:SharedArchiveFile=$archive" -Xlog:cds=error -Xlog:cds+dynamic=error)
   fi

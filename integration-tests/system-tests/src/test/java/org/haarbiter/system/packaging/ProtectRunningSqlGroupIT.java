@@ -163,6 +163,13 @@ class ProtectRunningSqlGroupIT {
                             .run("runuser -u nobody -- ha-agent helper orders stop")
                             .err())
                     .contains("Permission denied");
+            assertThat(
+                            run(
+                                    1,
+                                    "grep -E 'jna.*(tmp|so)' /proc/$(systemctl show --value --property=MainPID ha-agent@orders)/maps"))
+                    .as("the native library, which the database's user must not be able to replace")
+                    .contains("/usr/lib/ha-arbiter/agent/lib/com/sun/jna/")
+                    .doesNotContain(".tmp");
         }
 
         private void failOverAndRebuild() throws Exception {

@@ -169,7 +169,7 @@ class ReleasePackagesIT {
         Path archive = PackageRoot.artifact(module, "ha-arbiter-", ".tar.gz");
         PackageRoot.runChecked("tar", "-xzf", archive.toString(), "-C", directory.toString(), "--strip-components=1");
         try (Stream<Path> libraries = Files.list(directory.resolve("lib"))) {
-            return libraries.toList();
+            return libraries.filter(Files::isRegularFile).toList();
         }
     }
 }
