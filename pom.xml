@@ -220,7 +220,9 @@
                 <outputDirectory>${project.build.directory}/lib</outputDirectory>
                 <includeScope>runtime</includeScope>
                 <includeArtifactIds>jna</includeArtifactIds>
-                <includes>**/linux-x86-64/*,**/linux-aarch64/*,**/linux-ppc64le/*,**/linux-riscv64/*,**/linux-s390x/*</includes>
+                <includes>com/sun/jna/linux-*/*</includes>
+                <!-- The scripts delete the directory before each build. -->
+                <overWriteReleases>true</overWriteReleases>
               </configuration>
             </execution>
           </executions>

@@ -54,6 +54,7 @@ launch() {
   # has no such directory, and shares no home.
   if [ -d "$libraries/com/sun/jna" ]; then
     local cpu=${HOSTTYPE/x86_64/x86-64}
+    cpu=${cpu/i?86/x86}
     flags+=("-Djna.boot.library.path=$libraries/com/sun/jna/linux-${cpu/powerpc/ppc}" -Djna.nounpack=true)
   fi
   read -ra more <<<"${HA_ARBITER_JAVA_OPTIONS:-}"
@@ -61,8 +62,8 @@ launch() {
   # The JVM would reject an archive from another build, with a warning.
   if [ -n "${HA_ARBITER_ARCHIVE_TO:-}" ]; then
     flags+=("-XX:ArchiveClassesAtExit=$HA_ARBITER_ARCHIVE_TO" -Xlog:cds=error -Xlog:cds+dynamic=error)
-  elif [ "$EUID" = 0 ] && [ "$archive" = "$home/ha-master.jsa" ] && [ -z "${NOTIFY_SOCKET:-}" ]; then
-    : # The package's service user has created the archive, so root's commands must not run its code.
+  elif [ "$EUID" = 0 ] && [ "$archive" = /usr/lib/ha-arbiter/master/ha-master.jsa ]; then
+    : # The package's service user has created the archive, so root must not run its code.
   elif [ "$archive" -nt "$jar" ]; then
     flags+=("-XX:SharedArchiveFile=$archive" -Xlog:cds=error -Xlog:cds+dynamic=error)
   fi
