@@ -75,6 +75,12 @@ public final class DirectoryOwner {
         }
     }
 
+    private static IOException sharedDirectory(Path directory) {
+        return new IOException(
+                directory
+                        + " belongs to root, but other users can write it and place links in it; run the command as the service's user");
+    }
+
     /** True if users other than root can replace the entries of a directory of root's. The sticky bit prevents that. */
     private static boolean isShared(int mode, int gid) {
         return (mode & (gid == 0 ? 002 : 022)) != 0 && (mode & 01000) == 0;
@@ -88,7 +94,11 @@ public final class DirectoryOwner {
             try {
                 attributes = Files.readAttributes(part, "unix:uid,gid,mode", LinkOption.NOFOLLOW_LINKS);
             } catch (NoSuchFileException e) {
-                // The caller creates the rest, in a directory of root's.
+                // The caller creates the rest. Even the sticky bit does not keep another user from taking the name
+                // first.
+                if (((Integer) Files.getAttribute(part.resolveSibling(""), "unix:mode") & 002) != 0) {
+                    throw sharedDirectory(part.resolveSibling(""));
+                }
                 return null;
             }
             Owner owner = new Owner((Integer) Objects.requireNonNull(attributes.get("uid")), (Integer)
@@ -105,9 +115,7 @@ public final class DirectoryOwner {
                     return target;
                 }
             } else if (isShared((Integer) Objects.requireNonNull(attributes.get("mode")), owner.gid())) {
-                throw new IOException(
-                        part
-                                + " belongs to root, but other users can write it and place links in it; run the command as the service's user");
+                throw sharedDirectory(part);
             }
         }
         return null;

@@ -212,7 +212,7 @@ public final class EnrollmentService {
                 !issuedByMaster || isMastersKey(name, intermediate.get(0)),
                 403,
                 "another master has issued the intermediate CA of " + name
-                        + ", and no token has enrolled it; run 'ha-master join' again");
+                        + ", and no token has enrolled it; stop it, remove it if it is a voter, move its settings and state directory away, and run 'ha-master join' again");
         MasterAddresses addresses = addresses(request);
         Holder master = holder("", name, intermediate, addresses.hosts(), addresses);
         record(master, "", source);
