@@ -80,6 +80,7 @@
       <dependency><groupId>org.haarbiter</groupId><artifactId>testkit</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>org.haarbiter</groupId><artifactId>simulator</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>org.haarbiter</groupId><artifactId>benchmarks</artifactId><version>${project.version}</version></dependency>
+      <dependency><groupId>org.bouncycastle</groupId><artifactId>bc-jdk18on-bom</artifactId><version>1.85</version><type>pom</type><scope>import</scope></dependency>
       <dependency><groupId>io.netty</groupId><artifactId>netty-bom</artifactId><version>${netty.version}</version><type>pom</type><scope>import</scope></dependency>
       <dependency><groupId>com.fasterxml.jackson</groupId><artifactId>jackson-bom</artifactId><version>${jackson.version}</version><type>pom</type><scope>import</scope></dependency>
       <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-bom</artifactId><version>${slf4j.version}</version><type>pom</type><scope>import</scope></dependency>
