@@ -342,7 +342,7 @@ final class InvariantChecker {
             history.externallyAcked.clear();
             history.recentWrites.clear();
         }
-        if (oldGroup == null && newGroup.epoch() == 1 && world.restores == 0) {
+        if (oldGroup == null && newGroup.epoch() == 1 && world.restores == 0 && history.replicatedWrite != 0) {
             // A member that had not reported when the adoption was proposed may have acknowledged writes since.
             excuseUncountedAck(
                     history,
@@ -405,7 +405,7 @@ final class InvariantChecker {
      */
     private void excuseUncountedAck(GroupHistory history, Group group, SimServer writer, Collection<Member> counted) {
         long write = history.replicatedWrite;
-        if (write == 0 || !writer.contains(write) || isReplicated(group, write)) {
+        if (!writer.contains(write) || isReplicated(group, write)) {
             return;
         }
         SimGroup servers = simGroup(group);

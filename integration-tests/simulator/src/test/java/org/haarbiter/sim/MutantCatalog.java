@@ -332,7 +332,7 @@ final class MutantCatalog {
             mutant(
                     "after a full restart, a member is promoted before all members are back",
                     master("rules/LosslessProof"),
-                    "if (lastReport == null || lastReport.report().data().empty()) {\n                return null;",
+                    "if (lastReport == null || lastReport.report().data().empty()) {\n                return List.of();",
                     "if (lastReport == null || lastReport.report().data().empty()) {\n                continue;",
                     12_000),
             mutant(

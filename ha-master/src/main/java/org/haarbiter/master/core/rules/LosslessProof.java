@@ -187,7 +187,10 @@ final class LosslessProof {
                 continue;
             }
             ReceivedReport lastReport = snapshot.sealedReport(member.name());
-            if (lastReport == null || lastReport.report().data().empty() || lastReport.mayBeClone(group)) {
+            if (lastReport == null || lastReport.report().data().empty()) {
+                return List.of();
+            }
+            if (lastReport.mayBeClone(group)) {
                 return List.of();
             }
             // Up to its fork, it has nothing beyond the minimum position. The group has already continued without the
