@@ -8,7 +8,7 @@ import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
-import org.haarbiter.agent.process.ChildProcesses;
+import org.haarbiter.common.os.ChildProcesses;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.systemd.SystemdNotifier;
 import org.jspecify.annotations.Nullable;

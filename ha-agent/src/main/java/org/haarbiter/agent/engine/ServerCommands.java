@@ -7,7 +7,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
-import org.haarbiter.agent.process.ChildProcesses;
+import org.haarbiter.common.os.ChildProcesses;
 import org.haarbiter.common.settings.SettingsSection;
 import org.jspecify.annotations.Nullable;
 

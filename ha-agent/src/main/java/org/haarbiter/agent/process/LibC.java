@@ -68,8 +68,6 @@ final class LibC {
 
     static native int getpid() throws LastErrorException;
 
-    static native int prctl(int option, long second, long third, long fourth, long fifth) throws LastErrorException;
-
     static native int geteuid();
 
     static native int clock_gettime(int clock, Pointer timespec) throws LastErrorException;

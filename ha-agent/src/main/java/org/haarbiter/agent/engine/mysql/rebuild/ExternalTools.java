@@ -10,7 +10,7 @@ import java.util.Locale;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.ServerCommands;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
-import org.haarbiter.agent.process.ChildProcesses;
+import org.haarbiter.common.os.ChildProcesses;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -1,4 +1,4 @@
-package org.haarbiter.agent.process;
+package org.haarbiter.common.os;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;

@@ -1,6 +1,7 @@
-package org.haarbiter.agent.process;
+package org.haarbiter.common.os;
 
 import com.sun.jna.LastErrorException;
+import com.sun.jna.Native;
 import java.io.IOException;
 
 /** Starts the agent's child processes. Thread-safe. */
@@ -8,6 +9,16 @@ public final class ChildProcesses {
     // See prctl(2).
     private static final int PR_CAP_AMBIENT = 47;
     private static final int PR_CAP_AMBIENT_CLEAR_ALL = 4;
+
+    private static final class LibC {
+        static {
+            Native.register(LibC.class, "c");
+        }
+
+        private LibC() {}
+
+        static native int prctl(int option, long second, long third, long fourth, long fifth) throws LastErrorException;
+    }
 
     private ChildProcesses() {}
 
@@ -23,7 +34,7 @@ public final class ChildProcesses {
             LibC.prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0);
         } catch (LastErrorException e) {
             throw new IOException(
-                    "cannot drop the capabilities for " + builder.command().get(0) + ": " + LibC.describe(e), e);
+                    "cannot drop the capabilities for " + builder.command().get(0) + ": errno " + e.getErrorCode(), e);
         }
         return builder.start();
     }
