@@ -55,8 +55,8 @@ class JitThresholdsIT {
         String[] parts = classPath.split(":", 2);
         List<String> names = new ArrayList<>();
         try (Stream<Path> libraries = Files.list(Path.of(parts[1].replace("/*", "")))) {
-            for (Path jar :
-                    Stream.concat(Stream.of(Path.of(parts[0])), libraries).toList()) {
+            for (Path jar : Stream.concat(Stream.of(Path.of(parts[0])), libraries.filter(Files::isRegularFile))
+                    .toList()) {
                 try (JarFile file = new JarFile(jar.toFile())) {
                     file.stream().forEach(entry -> names.add(entry.getName().replace('/', '.')));
                 }
