@@ -425,7 +425,7 @@ public final class AgentCore {
         heartbeats.recordResponse(response, nowNanos);
         goal = Goal.ofRelease(release.term(), 0, release.task());
         prober.onGoal(release, nowNanos);
-        stamp = stamp.releasedAt(release.epoch());
+        stamp = stamp.releasedAt(release.epoch(), release.stamp().signature());
         lease.reset();
         requester.onLeaderResponse();
         completeness.onObserveGoal();

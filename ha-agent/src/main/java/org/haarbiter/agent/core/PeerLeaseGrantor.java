@@ -111,6 +111,13 @@ final class PeerLeaseGrantor {
                 identity.member(), request.session(), request.round(), knownEpoch, rejection.isEmpty(), rejection);
     }
 
+    /** A failover waits for each grant, so a name that no admin has accepted must get none from a sealed replica. */
+    private static boolean isOutsider(String member, Goal goal) {
+        return goal.stamp().epoch() > 0
+                && !goal.stamp().primary().equals(member)
+                && !goal.otherMembers().containsKey(member);
+    }
+
     private String rejectionReason(
             PeerLeaseRequest request, Predicate<String> isAtHost, @Nullable Goal goal, long knownEpoch) {
         if (!request.group().equals(identity.group())) {
@@ -131,6 +138,9 @@ final class PeerLeaseGrantor {
                 && !isAtHost.test(goal.source().host())) {
             return "the request does not come from the primary's address, "
                     + goal.source().host();
+        }
+        if (goal != null && goal.source() == null && isOutsider(request.member(), goal)) {
+            return request.member() + " is not known to be a member";
         }
         boolean primary = goal != null
                 && goal.epoch() >= request.epoch()

@@ -12,8 +12,8 @@ import org.haarbiter.common.model.EpochStamp;
 /** Persists the member's latest epoch and its stamp across agent restarts. Not thread-safe. */
 final class EpochFile {
     private static final String NAME = "epoch";
-    private static final Pattern FORMAT =
-            Pattern.compile("(\\d{1,18}) (\\d{1,18}) ([0-9a-f]{1,16}) ([0-9a-f]{1,16})(?: (\\S+))?");
+    private static final Pattern FORMAT = Pattern.compile(
+            "(\\d{1,18}) (\\d{1,18}) ([0-9a-f]{1,16}) ([0-9a-f]{1,16})(?: (\\S+))?(?:\n([0-9a-f]{32}))?");
 
     private final Path file;
 
@@ -33,22 +33,24 @@ final class EpochFile {
             return parse(file);
         }
         EpochStamp release = Files.exists(releaseFile) ? parse(releaseFile) : EpochStamp.NONE;
-        return release.releasedAt(release.epoch());
+        return release.releasedAt(release.epoch(), release.signature());
     }
 
     private static EpochStamp parse(Path file) throws IOException {
         String text = Files.readString(file).strip();
         Matcher fields = FORMAT.matcher(text);
         if (!fields.matches()) {
-            throw new IOException(file + ": '" + text
-                    + "' (must be EPOCH REVISION TOKEN GROUP-ID [PRIMARY]; remove the file if the member is new)");
+            throw new IOException(
+                    file + ": '" + text
+                            + "' (must be EPOCH REVISION TOKEN GROUP-ID [PRIMARY], and a signature on a second line if any; remove the file if the member is new)");
         }
         return new EpochStamp(
-                Long.parseUnsignedLong(fields.group(4), 16),
-                Long.parseLong(fields.group(1)),
-                Long.parseLong(fields.group(2)),
-                Long.parseUnsignedLong(fields.group(3), 16),
-                Objects.requireNonNullElse(fields.group(5), ""));
+                        Long.parseUnsignedLong(fields.group(4), 16),
+                        Long.parseLong(fields.group(1)),
+                        Long.parseLong(fields.group(2)),
+                        Long.parseUnsignedLong(fields.group(3), 16),
+                        Objects.requireNonNullElse(fields.group(5), ""))
+                .withSignature(Objects.requireNonNullElse(fields.group(6), ""));
     }
 
     /**
@@ -81,7 +83,7 @@ final class EpochFile {
     private static void store(Path file, EpochStamp stamp) throws IOException {
         String line = stamp.epoch() + " " + stamp.revision() + " " + Long.toHexString(stamp.token()) + " "
                 + Long.toHexString(stamp.groupId()) + " " + stamp.primary();
-        DurableFiles.replace(file, line.strip() + "\n");
+        DurableFiles.replace(file, (line.strip() + "\n" + stamp.signature()).strip() + "\n");
     }
 
     /**
@@ -94,7 +96,10 @@ final class EpochFile {
 
     /** Replaces the stamp with that of a release, so that the next agent and the stop hook do not fence the server. */
     void writeRelease(EpochStamp released) throws IOException {
-        store(releaseFile, new EpochStamp(released.groupId(), released.releasedEpoch(), 0, 0, ""));
+        store(
+                releaseFile,
+                new EpochStamp(released.groupId(), released.releasedEpoch(), 0, 0, "")
+                        .withSignature(released.signature()));
         DurableFiles.delete(file);
     }
 }

@@ -2,7 +2,10 @@ package org.haarbiter.agent.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.util.Map;
+import java.util.TreeMap;
 import java.util.function.Predicate;
+import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.PeerLeaseRequest;
@@ -29,6 +32,21 @@ class PeerLeaseGrantorTest {
         return grantor.respond(
                         new PeerLeaseRequest("shop", "c", 1, 1, epoch, true, leaseMillis), isAtHost, replicaGoal, 1)
                 .reason();
+    }
+
+    @Test
+    void sealedReplicaGrantsLeasesOnlyToMembers() {
+        Goal sealed = new Goal(1, 5, new RoleGoal.Sealed(""), "a switch")
+                .withStamp(new EpochStamp(1, 5, 9, 9, ""))
+                .withOtherMembers(new TreeMap<>(Map.of("c", new HostPort("10.0.1.23", 3306))));
+
+        assertThat(grantor.respond(new PeerLeaseRequest("shop", "x1", 1, 1, 6, true, 1), host -> true, sealed, 1)
+                        .reason())
+                .isEqualTo("x1 is not known to be a member");
+        assertThat(grantor.hasActiveGrant(2)).isFalse();
+        assertThat(grantor.respond(new PeerLeaseRequest("shop", "c", 1, 1, 5, true, 1), host -> true, sealed, 1)
+                        .granted())
+                .isTrue();
     }
 
     @Test

@@ -19,7 +19,7 @@ class EpochFileTest {
         file.pinLeases(true);
         assertThatThrownBy(() -> file.pinLeases(false)).hasMessageContaining("was adopted with true");
 
-        file.writeRelease(adopted.releasedAt(2));
+        file.writeRelease(adopted.releasedAt(2, ""));
         file.pinLeases(false);
         file.write(adopted);
         assertThatThrownBy(() -> file.pinLeases(true)).hasMessageContaining("was adopted with false");
@@ -29,12 +29,12 @@ class EpochFileTest {
     void releaseSurvivesRestartUntilNextAdoption(@TempDir Path directory) throws IOException {
         EpochStamp managed = new EpochStamp(-7, 3, 5, 9, "db-1");
         new EpochFile(directory).write(managed);
-        new EpochFile(directory).writeRelease(managed.releasedAt(4));
+        new EpochFile(directory).writeRelease(managed.releasedAt(4, "4".repeat(32)));
 
         assertThat(EpochFile.exists(directory)).isFalse();
-        assertThat(new EpochFile(directory).read()).isEqualTo(new EpochStamp(-7, 0, 0, 0, "", 4));
+        assertThat(new EpochFile(directory).read()).isEqualTo(new EpochStamp(-7, 0, 0, 0, "", 4, "4".repeat(32)));
 
-        EpochStamp adoptedAgain = new EpochStamp(-7, 5, 1, 2, "db-2");
+        EpochStamp adoptedAgain = new EpochStamp(-7, 5, 1, 2, "db-2").withSignature("5".repeat(32));
         new EpochFile(directory).write(adoptedAgain);
         assertThat(new EpochFile(directory).read()).isEqualTo(adoptedAgain);
     }

@@ -24,9 +24,7 @@ final class TokenCommand extends ParentCommand {
 
     @Command(
             name = "create",
-            description =
-                    "Creates a join token, and prints the command that uses it. Any number of hosts can use it until"
-                            + " it expires. It is shown only once.")
+            description = "Creates a join token, and prints the command that uses it. It is shown only once.")
     static final class Create extends ArbiterCommand {
         @Parameters(
                 arity = "0..1",
@@ -36,6 +34,18 @@ final class TokenCommand extends ParentCommand {
 
         @Option(names = "--master", description = "Join masters instead. Such a token gives control of all groups.")
         private boolean master;
+
+        @Option(
+                names = "--member",
+                paramLabel = "MEMBER",
+                description = "Admit only this member, and accept it. Needed to replace a member's key.")
+        private @Nullable String member;
+
+        @Option(
+                names = "--uses",
+                paramLabel = "N",
+                description = "How many hosts can join with it, at most 64. Default: 5, or 1 with --member.")
+        private @Nullable Long uses;
 
         @Option(names = "--ttl", paramLabel = "DURATION", description = "The lifetime, at most 24h. Default: 1h.")
         private @Nullable String ttl;
@@ -51,8 +61,9 @@ final class TokenCommand extends ParentCommand {
 
         @Override
         int run(AdminClient client) throws CliException {
-            if (master == (group != null) || (master && hosts != null)) {
-                throw new CliException(ExitCode.USAGE, "give either GROUP, optionally with --host, or --master");
+            if (master == (group != null) || (master && (hosts != null || member != null))) {
+                throw new CliException(
+                        ExitCode.USAGE, "give either GROUP, optionally with --member and --host, or --master");
             }
             long millis = ttl == null ? JoinToken.DEFAULT_TTL.toMillis() : DurationParser.parseMillis("--ttl", ttl);
             EnrollmentsView view = client.read(client.get(PATH), EnrollmentsView.class);
@@ -61,10 +72,12 @@ final class TokenCommand extends ParentCommand {
                     client,
                     new AdminCommand.CreateToken(
                             group,
+                            member,
                             master,
                             token.id(),
                             token.hash(),
                             hosts,
+                            uses,
                             millis,
                             hactl().context().user(),
                             requireReason(reason)));
@@ -81,7 +94,7 @@ final class TokenCommand extends ParentCommand {
                         .toString());
             } else {
                 out().println((master ? "ha-master" : "ha-agent") + " join " + view.joinAddress() + " --token "
-                        + token.text());
+                        + token.text() + (member == null ? "" : " --member " + member));
             }
             return ExitCode.OK;
         }
@@ -98,13 +111,17 @@ final class TokenCommand extends ParentCommand {
             List<List<String>> rows = view.tokens().stream()
                     .map(token -> List.of(
                             token.id(),
-                            token.group().isEmpty() ? "masters" : "agents of " + token.group(),
+                            token.group().isEmpty()
+                                    ? "masters"
+                                    : (token.member().isEmpty() ? "agents" : token.member()) + " of " + token.group(),
+                            Integer.toString(token.usesLeft()),
                             TablePrinter.orDash(String.join(",", token.hosts())),
                             Instant.ofEpochSecond(token.expiresAtMillis() / 1_000)
                                     .toString(),
                             token.actor()))
                     .toList();
-            out().print(hactl().printer().table(List.of("ID", "JOINS", "HOSTS", "EXPIRES", "CREATED BY"), rows));
+            out().print(hactl().printer()
+                    .table(List.of("ID", "JOINS", "USES LEFT", "HOSTS", "EXPIRES", "CREATED BY"), rows));
         }
     }
 

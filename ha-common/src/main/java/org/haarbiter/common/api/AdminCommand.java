@@ -279,6 +279,9 @@ public sealed interface AdminCommand {
      */
     record TakeOverGroup(String group, boolean force, String actor, String reason) implements AdminOnly {}
 
+    /** Lets a new server, whose agent already reports, join an adopted group. */
+    record AcceptMember(String group, String member, String actor, String reason) implements AdminOnly {}
+
     /** Removes a decommissioned replica. */
     record RemoveMember(String group, String member, String actor, String reason) implements AdminOnly {}
 
@@ -325,17 +328,21 @@ public sealed interface AdminCommand {
      * Creates a join token, {@code ID.SECRET.PIN}. The client generates the ID and the secret, which it does not send.
      *
      * @param group the group that agents may join; null if and only if {@code master} is true
+     * @param member the only member that may join, which is thereby accepted; null for any
      * @param id 8 hexadecimal digits
      * @param hash the SHA-256 of the secret, which is 32 hexadecimal digits
      * @param hosts the hosts that an agent may claim besides the address that it connects from; null for none
+     * @param uses how many hosts can join with it, from 1 to 64; null for 1 with {@code member}, and otherwise 5
      * @param durationMillis the lifetime, from one second to one day
      */
     record CreateToken(
             @Nullable String group,
+            @Nullable String member,
             boolean master,
             String id,
             String hash,
             @Nullable List<String> hosts,
+            @Nullable Long uses,
             long durationMillis,
             String actor,
             String reason)

@@ -18,11 +18,20 @@ public record EnrollmentsView(
      *
      * @param id the first part of the token
      * @param group the group that agents may join; empty for a token that joins masters
+     * @param member the only member that may join; empty for any
      * @param hosts the hosts that an agent may claim besides the address that it connects from
+     * @param usesLeft how many more hosts can join with it
      * @param expiresAtMillis the end of its validity
      * @param actor its creator
      */
-    public record TokenInfo(String id, String group, List<String> hosts, long expiresAtMillis, String actor) {}
+    public record TokenInfo(
+            String id,
+            String group,
+            String member,
+            List<String> hosts,
+            int usesLeft,
+            long expiresAtMillis,
+            String actor) {}
 
     /**
      * An issued certificate.

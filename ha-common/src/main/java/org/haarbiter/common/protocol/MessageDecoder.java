@@ -446,13 +446,17 @@ public final class MessageDecoder {
     }
 
     private static EpochStamp stamp(String field, EpochStampMessage message) throws WireException {
+        if (!EpochStamp.SIGNATURE.matcher(message.getSignature()).matches()) {
+            throw new WireException(field + ".signature: malformed (must be empty or 32 hexadecimal digits)");
+        }
         return new EpochStamp(
                 message.getGroupId(),
                 nonNegative(field + ".epoch", message.getEpoch()),
                 nonNegative(field + ".revision", message.getRevision()),
                 message.getToken(),
                 message.getPrimary().isEmpty() ? "" : name(field + ".primary", message.getPrimary()),
-                nonNegative(field + ".released_epoch", message.getReleasedEpoch()));
+                nonNegative(field + ".released_epoch", message.getReleasedEpoch()),
+                message.getSignature());
     }
 
     private static WatchdogStatus watchdog(WatchdogStatusMessage message) throws WireException {

@@ -190,6 +190,7 @@ public final class MessageEncoder {
                 .setToken(stamp.token())
                 .setPrimary(stamp.primary())
                 .setReleasedEpoch(stamp.releasedEpoch())
+                .setSignature(stamp.signature())
                 .build();
     }
 

@@ -209,7 +209,8 @@ public final class RandomMessages {
                 count(),
                 random.nextLong(),
                 names().stream().findFirst().orElse(""),
-                count());
+                count(),
+                random.nextBoolean() ? "" : "%032x".formatted(random.nextLong()));
     }
 
     public PeerLeaseRequest request() {

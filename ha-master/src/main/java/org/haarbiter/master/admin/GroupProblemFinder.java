@@ -191,6 +191,14 @@ final class GroupProblemFinder {
             }
             return;
         }
+        for (String member : snapshot.epochs().ignored(group)) {
+            problems.add(Problem.warning(
+                            ProblemCode.STAMP_NOT_VERIFIED,
+                            "Its agent reports a decision that these masters have not made or signed. The claim is ignored.",
+                            "If its host may be compromised, revoke its certificate. If its state directory comes from another"
+                                    + " installation, stop its agent and delete the file 'epoch' there.")
+                    .withSubject(member));
+        }
         if (LogRecovery.isOutdated(snapshot)) {
             problems.add(
                     blocking == null

@@ -620,7 +620,7 @@ public final class Arbiter {
                 group != null && liveness.isConfirmedLostWithLeader(group, nowNanos),
                 other -> snapshot(other, nowNanos, timestampMillis),
                 tracker.observations(nowNanos),
-                liveness.leadership(),
+                tracker.sinceReportsCleared(liveness.leadership()),
                 settings,
                 nowNanos,
                 timestampMillis);

@@ -20,12 +20,14 @@ import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.HeartbeatFilter;
 import org.haarbiter.master.core.observed.HighWaterMarks;
 import org.haarbiter.master.core.observed.LeaderObservations;
+import org.haarbiter.master.core.observed.Leadership;
 import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.NodeReportAggregator;
 import org.haarbiter.master.core.observed.ObservedPrimary;
 import org.haarbiter.master.core.observed.PositionHistory;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.observed.RuleSettings;
+import org.haarbiter.master.core.observed.UnacceptedAgents;
 import org.haarbiter.master.core.observed.UnconnectedAgents;
 import org.haarbiter.master.core.rules.GoalPlanner;
 import org.haarbiter.master.core.rules.LogRecovery;
@@ -59,9 +61,10 @@ final class GroupTracker {
     private final EvaluationBackoff backoff;
     private final WriteAvailabilityTracker writeAvailability;
     private HeartbeatFilter heartbeatFilter = new HeartbeatFilter();
-    private EpochReports epochs = new EpochReports();
+    private EpochReports epochs;
     private ObservedPrimary observedPrimary = ObservedPrimary.NONE;
     private final UnconnectedAgents unconnected = new UnconnectedAgents();
+    private final UnacceptedAgents unaccepted = new UnacceptedAgents();
     private final TreeMap<String, ReceivedReport> reports = new TreeMap<>();
 
     /** Aggregates the node reports of members that are clusters of several servers. */
@@ -90,6 +93,9 @@ final class GroupTracker {
 
     /** When a gap in the heartbeats of a member other than the primary last ended. */
     private long gapEndNanos = Long.MIN_VALUE;
+
+    /** The arrival time of the latest report that {@link #clearReports} has discarded. */
+    private long clearedNanos = Long.MIN_VALUE;
 
     private long nextEvaluationNanos = Long.MAX_VALUE;
     private long epoch = -1;
@@ -130,6 +136,7 @@ final class GroupTracker {
     GroupTracker(String name, RuleSettings settings) {
         this.name = name;
         this.settings = settings;
+        this.epochs = new EpochReports(settings.stamps());
         this.heartbeatTimeoutNanos = Nanos.ofMillis(settings.heartbeatTimeoutMillis());
         this.longCommitWaitMillis = settings.waits().syncReplicaTimeoutMillis() / 2;
         this.backoff = new EvaluationBackoff(name, heartbeatTimeoutNanos);
@@ -170,6 +177,9 @@ final class GroupTracker {
                                     + ", probably of another arbiter cluster, and is ignored.",
                             "Correct 'masters' or 'group' in its settings. To add that server to this group instead, stop its agent and delete the file 'epoch' in its state directory.")
                     .withSubject(report.member());
+        }
+        if (adopted != null && !isAdmitted(adopted, report)) {
+            return unaccepted.record(report, arrivedNanos);
         }
         if (preview != null && arrivedNanos - previewRequestedNanos > PREVIEW_NANOS) {
             preview = null;
@@ -235,6 +245,39 @@ final class GroupTracker {
                     .withSubject(report.member());
         }
         return null;
+    }
+
+    /**
+     * True if the rules may use this report. A join token is enough to get a certificate for a new name, so that name must have no
+     * influence. An authentic stamp that is missing from the log shows that it was accepted after the backup.
+     */
+    private boolean isAdmitted(Group group, MemberReport report) {
+        return !settings.stamps().isEnabled()
+                || group.isAccepted(report.member())
+                || (!group.issued(report.agentStatus().stamp())
+                        && settings.stamps().isAuthentic(report));
+    }
+
+    /** A master also receives heartbeats before it has applied the adoption, or the removal of a member. */
+    private void forgetUnaccepted(Group group) {
+        for (String member : epochs.stamps().keySet()) {
+            if (!group.isAccepted(member) && !epochs.hasJoinedSince(group, member)) {
+                forget(member);
+            }
+        }
+    }
+
+    private void forget(String member) {
+        epochs.forget(member);
+        unconnected.forget(member);
+        forgetReport(member);
+    }
+
+    private void forgetReport(String member) {
+        // Keep leaseGrantedNanos: the member may still hold a lease.
+        reports.remove(member);
+        highWaterMarks.forget(member);
+        clusterAggregators.remove(member);
     }
 
     /** True if the heartbeat comes from the current agent session. */
@@ -308,14 +351,42 @@ final class GroupTracker {
     /** Discards the members' reports after they made a rule throw. Only reports that arrive afterwards are used. */
     void clearReports() {
         backoff.reset();
+        reports.values().forEach(report -> clearedNanos = Math.max(clearedNanos, report.arrivedNanos()));
         reports.keySet().forEach(highWaterMarks::forget);
         reports.clear();
         clusterAggregators.clear();
         history.clear();
     }
 
-    void expireUnconnected(long beforeNanos) {
+    /** Discarded heartbeats were not missed. Otherwise a replica that makes a rule throw would make the primary unreachable. */
+    Leadership sinceReportsCleared(Leadership leadership) {
+        return clearedNanos <= leadership.listeningSinceNanos()
+                ? leadership
+                : new Leadership(leadership.term(), leadership.leaderSinceNanos(), clearedNanos);
+    }
+
+    /** Drops the agents outside the group that have not reported since this time. */
+    void expireAgents(long beforeNanos) {
         unconnected.expireBefore(beforeNanos);
+        unaccepted.expireBefore(beforeNanos);
+        if (adopted == null && settings.stamps().isEnabled()) {
+            expireUnverified(beforeNanos);
+        }
+    }
+
+    /** A name that cannot prove its membership blocks the adoption of a group that these masters have lost, but only while it reports. */
+    private void expireUnverified(long beforeNanos) {
+        SortedSet<String> unverified = epochs.withoutAuthenticStamp();
+        if (unverified.size() < epochs.stamps().size()) {
+            for (String member : unverified) {
+                ReceivedReport lastReport = reports.get(member);
+                if (lastReport == null
+                        ? !unconnected.reportsSince(beforeNanos).containsKey(member)
+                        : lastReport.arrivedNanos() < beforeNanos) {
+                    forget(member);
+                }
+            }
+        }
     }
 
     /** True if an agent has reported, whether or not it reached its server. */
@@ -408,8 +479,11 @@ final class GroupTracker {
             // A restarted master receives heartbeats before it has applied its log. The group's own agents will report
             // again.
             heartbeatFilter = new HeartbeatFilter();
-            epochs = new EpochReports();
+            epochs = new EpochReports(settings.stamps());
             clearReports();
+        }
+        if (settings.stamps().isEnabled()) {
+            forgetUnaccepted(group);
         }
         if (group.epoch() > outdatedEpoch) {
             epochs.confirm();
@@ -456,10 +530,7 @@ final class GroupTracker {
         rejoinBackoff.trackChanges(previous, group, nowNanos);
         for (String member : previous.members().keySet()) {
             if (!group.members().containsKey(member)) {
-                // Keep leaseGrantedNanos: the member may still hold a lease.
-                reports.remove(member);
-                highWaterMarks.forget(member);
-                clusterAggregators.remove(member);
+                forgetReport(member);
             }
         }
         if (group.requiredAcks() < previous.requiredAcks()) {
@@ -625,7 +696,8 @@ final class GroupTracker {
                 group != null && phase instanceof Phase.Promoting
                         ? switchTimes.durationsUntil(writableNanos)
                         : switchTimes.durations(),
-                writeAvailability.detection(nowNanos));
+                writeAvailability.detection(nowNanos),
+                unaccepted.addresses());
     }
 
     /** See {@link Arbiter#goal}. */
@@ -638,9 +710,10 @@ final class GroupTracker {
         }
         Group group = adopted;
         Goal goal = GoalPlanner.goalFor(state, group, lastReport, reports(), history(), term, settings);
-        return group != null && isLogUnconfirmed()
+        Goal adjusted = group != null && isLogUnconfirmed()
                 ? LogRecovery.restrict(goal, group, lastReport, epochs)
                 : TransitionEffects.adjust(goal, state, lastReport.report(), reports, preview);
+        return adjusted == null ? null : settings.stamps().sign(adjusted, lastReport.report());
     }
 
     /** See {@link GoalPlanner#advisoryGoal}. */

@@ -195,10 +195,13 @@ final class AgentAdmission implements LinkServerListener, AutoCloseable {
 
     /** The problems of a group's recently rejected heartbeats. */
     List<Problem> problems(String group) {
+        Group adopted = loop.state().group(group);
         return rejections.subMap(group + "/", group + (char) ('/' + 1)).values().stream()
                 // A rejected agent can report any group name, including this one followed by a slash.
                 .filter(rejection -> rejection.group().equals(group))
                 .map(Rejection::problem)
+                .filter(problem -> problem.code() != ProblemCode.MEMBER_NOT_ACCEPTED
+                        || (adopted != null && !adopted.isAccepted(problem.subject())))
                 .toList();
     }
 

@@ -33,6 +33,7 @@ import org.haarbiter.common.model.MasterAddresses;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.Roster;
+import org.haarbiter.common.model.StampAuthenticator;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.os.Niceness;
@@ -40,6 +41,8 @@ import org.haarbiter.common.protocol.LivenessRequest;
 import org.haarbiter.common.protocol.LivenessResponse;
 import org.haarbiter.common.ratelimit.ConnectionLimits;
 import org.haarbiter.common.ratelimit.RejectionMetrics;
+import org.haarbiter.common.settings.OwnerOnlyFile;
+import org.haarbiter.common.settings.SettingsException;
 import org.haarbiter.common.settings.Timing;
 import org.haarbiter.common.systemd.SystemdNotifier;
 import org.haarbiter.common.time.Ticker;
@@ -95,6 +98,9 @@ import org.slf4j.LoggerFactory;
 public final class MasterNode implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(MasterNode.class);
     private static final int SNAPSHOT_INTERVAL_SECONDS = 600;
+
+    /** Every agent has signed stamps, against which it could test guesses. This many hexadecimal digits are 128 bits. */
+    private static final int MIN_SECRET_LENGTH = 32;
 
     /** Enough for the JVM to compile their code at the thresholds that the launcher sets. */
     private static final int WARMUP_SWITCHES = 72;
@@ -196,7 +202,8 @@ public final class MasterNode implements AutoCloseable {
                 settings.decisions().cooldown(),
                 dnsSettings == null ? MasterSettings.DEFAULT_READ_MAX_LAG_MILLIS : dnsSettings.readMaxLagMillis(),
                 settings.hooks() == null ? HookTimeouts.NONE : settings.hooks().toTimeouts(),
-                settings.decisions().rebuilds());
+                settings.decisions().rebuilds(),
+                stampAuthenticator(settings.security().tls()));
         this.hooks = settings.hooks() == null ? null : new HookRunner(settings.hooks(), new HookListener());
         this.loop = new MasterLoop(
                 ruleSettings,
@@ -319,6 +326,28 @@ public final class MasterNode implements AutoCloseable {
                 settings.console());
         adminServer.limits().restrictTo(descriptors.smallPortConnections());
         admin = adminServer;
+    }
+
+    /** The secret is beside the key, where {@code init} and {@code join} put it. With other certificates it is optional. */
+    private static StampAuthenticator stampAuthenticator(@Nullable TlsSettings tls) {
+        if (tls == null) {
+            return StampAuthenticator.DISABLED;
+        }
+        Path file = tls.key().resolveSibling(CertificateAuthority.SECRET_FILE);
+        if (Files.notExists(file)) {
+            LOG.warn(
+                    "{} does not exist: after a restore, each group that has changed since the backup will wait for an operator",
+                    file);
+            return StampAuthenticator.WITHOUT_SECRET;
+        }
+        String secret = OwnerOnlyFile.read(file).strip();
+        if (secret.length() < MIN_SECRET_LENGTH) {
+            throw new SettingsException(
+                    file + " has " + secret.length() + " characters (must be at least " + MIN_SECRET_LENGTH
+                            + " random ones, the same on every master)",
+                    null);
+        }
+        return StampAuthenticator.of(secret);
     }
 
     private void startCa() throws IOException {

@@ -52,6 +52,9 @@ import org.haarbiter.common.tls.TlsDirectory;
  * chain is a certificate followed by its issuers, without the root. No certificate outlives its issuers. Calls block.
  */
 public record CertificateAuthority(TlsDirectory files, String cluster, Clock clock) {
+    /** The name of {@link #secretFile}. */
+    public static final String SECRET_FILE = "cluster-secret";
+
     private static final Duration ROOT_LIFETIME = Duration.ofDays(20 * 365);
     /** Long, because only the root key can extend it, and that may be lost with the first master. */
     private static final Duration INTERMEDIATE_LIFETIME = Duration.ofDays(10 * 365);
@@ -79,7 +82,7 @@ public record CertificateAuthority(TlsDirectory files, String cluster, Clock clo
 
     /** The secret from which the groups' secrets are derived. It is not in the log, so backups do not reveal it. */
     public Path secretFile() {
-        return files.path().resolve("cluster-secret");
+        return files.path().resolve(SECRET_FILE);
     }
 
     /** An {@code InitialTokenMessage} in Base64, until the master has submitted it. */

@@ -227,7 +227,9 @@ public final class EnrollmentService {
                     initial.getId(),
                     initial.getHash(),
                     initial.getGroup(),
+                    "",
                     List.of(),
+                    Enrollments.DEFAULT_TOKEN_USES,
                     initial.getExpiresAtMillis(),
                     initial.getActor());
             await(loop.commit(millis -> new EnrollmentEntries.TokenCreated(token, "ha-master init", millis)));
@@ -277,9 +279,12 @@ public final class EnrollmentService {
     }
 
     private void record(Holder holder, String token, InetAddress source) throws JoinRejectedException {
-        String conflict = state().conflict(holder);
+        String conflict = EnrollmentEntries.CertificateIssued.rejection(loop.state(), holder, token);
         require(conflict == null, 409, String.valueOf(conflict));
-        if (!isRecorded(holder)) {
+        Token used = state().tokens().get(token);
+        Group group = loop.state().group(holder.group());
+        boolean accepts = used != null && !used.member().isEmpty() && group != null && !group.isAccepted(holder.name());
+        if (!isRecorded(holder) || accepts) {
             await(loop.commit(
                     millis -> new EnrollmentEntries.CertificateIssued(holder, token, source.getHostAddress(), millis)));
             require(isRecorded(holder), 503, "a concurrent request has changed " + holder.label() + " or its token");

@@ -117,7 +117,13 @@ public final class JoinServer implements AutoCloseable {
                 state.tokens().values().stream()
                         .filter(token -> token.expiresAtMillis() > ca.clock().millis())
                         .map(token -> new EnrollmentsView.TokenInfo(
-                                token.id(), token.group(), token.hosts(), token.expiresAtMillis(), token.actor()))
+                                token.id(),
+                                token.group(),
+                                token.member(),
+                                token.hosts(),
+                                token.usesLeft(),
+                                token.expiresAtMillis(),
+                                token.actor()))
                         .toList(),
                 state.holders().values().stream()
                         .map(holder -> new EnrollmentsView.CertificateInfo(

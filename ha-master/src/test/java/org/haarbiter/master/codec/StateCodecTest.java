@@ -221,6 +221,7 @@ class StateCodecTest {
                 new DnsEntries.EndpointGroupRemoved("web", "me", "old", 6),
                 new DnsEntries.EndpointDnsRemoved(new TreeMap<>(Map.of("web", ENDPOINTS_SET_INDEX + 4L)), 6),
                 new MemberEntries.MemberFenced("g", 1, "b", "me", "its disk", 6),
+                new MemberEntries.MemberAccepted("g", "x", new HostPort("x", 3306), "me", "a new replica", 6),
                 new MemberEntries.MemberUnfenced("g", "b", "me", "a new disk", 6),
                 new SwitchEntries.SwitchoverScheduled("g", new OperatorOverrides.Scheduled("b", 9, "me", "tonight"), 6),
                 new SwitchEntries.SwitchoverUnscheduled("g", 9, "me", "another night", 6),
@@ -415,7 +416,7 @@ class StateCodecTest {
                 new ChangeEntries.Frozen("me", "sale", 18, 0)));
         MasterAddresses master = MasterAddresses.parse("m:1", "m:2", "m:3", "", "", "m:4");
         entries.add(new EnrollmentEntries.TokenCreated(
-                new Enrollments.Token("t", "00", "", List.of(), 99, "me"), "growth", 19));
+                new Enrollments.Token("t", "00", "", "", List.of(), 2, 99, "me"), "growth", 19));
         entries.add(new EnrollmentEntries.CertificateIssued(
                 new Enrollments.Holder("", "m", List.of("key"), master.hosts(), 99, master), "t", "10.0.0.1", 19));
         entries.add(new EnrollmentEntries.TokenRevoked("t", "me", "done", 19));

@@ -21,6 +21,7 @@ import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.master.core.observed.DefaultPolicies;
 import org.haarbiter.master.core.observed.FailoverCooldown;
 import org.haarbiter.master.core.observed.HookTimeouts;
+import org.haarbiter.master.core.observed.Leadership;
 import org.haarbiter.master.core.observed.MassFailureSettings;
 import org.haarbiter.master.core.observed.QuorumLossPolicy;
 import org.haarbiter.master.core.observed.RuleSettings;
@@ -55,7 +56,13 @@ class HeartbeatResponderTest {
     }
 
     private void sendHeartbeat(String member, long session, String process, long sequence) {
-        MemberReport report = new MemberReport(
+        assertThat(responder.recordHeartbeat(
+                        new Heartbeat(session, sequence, 0, report(member, process)), sequence, member))
+                .isNull();
+    }
+
+    private static MemberReport report(String member, String process) {
+        return new MemberReport(
                 new MemberReport.Identity(
                         "g", member, "north", "mysql", ReplicationProtocol.MYSQL, new HostPort(member, 3306)),
                 new ServerStatus(ServerState.RUNNING, "", process, "server-of-" + member, "8.4", false),
@@ -73,8 +80,6 @@ class HeartbeatResponderTest {
                 CheckResults.NONE,
                 null,
                 VirtualIpStatus.NONE);
-        assertThat(responder.recordHeartbeat(new Heartbeat(session, sequence, 0, report), sequence, member))
-                .isNull();
     }
 
     private List<String> takeResponses() {
@@ -85,6 +90,21 @@ class HeartbeatResponderTest {
 
     private HeartbeatResponder<String>.ConfirmationRound startRound(long nowNanos) {
         return Objects.requireNonNull(responder.maybeStartRound(nowNanos), "a round begins");
+    }
+
+    @Test
+    void heartbeatsThatAnErrorDiscardsDoNotCountAsMissed() {
+        GroupTrackers trackers = new GroupTrackers(arbiter.settings());
+        GroupTracker tracker = trackers.getOrCreate("g");
+        tracker.recordHeartbeat(new Heartbeat(1, 1, 0, report("a", "process")), 900, 0);
+
+        new GroupErrorIsolation(trackers).runIsolated("g", () -> {
+            throw new IllegalStateException("another member's report is invalid");
+        });
+
+        assertThat(tracker.reports()).isEmpty();
+        assertThat(tracker.sinceReportsCleared(new Leadership(1, 0, 0)).listeningSinceNanos())
+                .isEqualTo(900);
     }
 
     @Test

@@ -64,9 +64,22 @@ final class InitializedMaster implements AutoCloseable {
 
     /** Creates a token for a group, or for masters if it is null. */
     JoinToken token(@Nullable String group, String... hosts) {
+        return token(group, null, 64, hosts);
+    }
+
+    JoinToken token(@Nullable String group, @Nullable String member, long uses, String... hosts) {
         JoinToken token = JoinToken.generate(ca.pin());
         execute(new AdminCommand.CreateToken(
-                group, group == null, token.id(), token.hash(), List.of(hosts), 600_000, "alice", "test"));
+                group,
+                member,
+                group == null,
+                token.id(),
+                token.hash(),
+                List.of(hosts),
+                uses,
+                600_000,
+                "alice",
+                "test"));
         return token;
     }
 

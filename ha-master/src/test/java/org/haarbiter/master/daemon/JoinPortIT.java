@@ -106,7 +106,7 @@ class JoinPortIT {
         master.node
                 .loop()
                 .commit(now -> new EnrollmentEntries.TokenCreated(
-                        new Enrollments.Token(expired.id(), expired.hash(), group, List.of(), now, "alice"),
+                        new Enrollments.Token(expired.id(), expired.hash(), group, "", List.of(), 1, now, "alice"),
                         "test",
                         now))
                 .join();
@@ -116,6 +116,21 @@ class JoinPortIT {
                     .hasMessageNotContaining(invalid.secret());
         }
         assertThat(directory).isEmptyDirectory();
+    }
+
+    @Test
+    void tokenEnrollsOnlyItsNumberOfKeysAndItsMember() throws Exception {
+        JoinToken twice = master.token(group, null, 2);
+        enroll(twice, "a", "a");
+        enroll(twice, "a", "a");
+        enroll(twice, "b", "b");
+
+        assertThatThrownBy(() -> enroll(twice, "c", "c")).hasMessageContaining("is used up");
+        enroll(twice, "b", "b");
+
+        JoinToken forMember = master.token(group, "d", 1);
+        assertThatThrownBy(() -> enroll(forMember, "c", "c")).hasMessageContaining("is for member d, not c");
+        enroll(forMember, "d", "d");
     }
 
     @Test

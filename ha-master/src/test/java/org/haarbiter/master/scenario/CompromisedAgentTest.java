@@ -16,6 +16,7 @@ import org.haarbiter.master.core.HeartbeatResponder;
 import org.haarbiter.master.core.observed.PeerLivenessReport.MemberName;
 import org.haarbiter.master.core.state.LogEntry;
 import org.haarbiter.master.core.state.MemberEntries;
+import org.haarbiter.master.core.state.Phase;
 import org.junit.jupiter.api.Test;
 
 /** Bounds the memory and log space that an attacker with one agent's key can consume on the masters. */
@@ -84,6 +85,40 @@ class CompromisedAgentTest extends TenGroupFixture {
                         .report()
                         .state())
                 .isEqualTo(ServerState.DEAD);
+    }
+
+    @Test
+    void replicaCannotBlockElectionsInAnotherRedisCluster() {
+        for (String group : List.of("cache", "other")) {
+            adopt(group, "north", "redis-cluster", ReplicationProtocol.LEASED_REDIS_CLUSTER);
+            for (String member : List.of("a", "b", "c")) {
+                ScenarioAgent node = agent(new MemberName(group, member));
+                node.set(LINE, "engine", "redis-cluster-leases");
+                node.set(LINE, "received", "a1:100");
+                node.set(LINE, "primaries", "1");
+                node.set(LINE, "redis-cluster", group);
+                node.set(LINE, "source", member.equals("a") ? "none" : "a");
+            }
+        }
+        advance(3_000);
+        ScenarioAgent attacker = agent(new MemberName("other", "c"));
+        attacker.set(LINE, "redis-cluster", "cache");
+        attacker.set(LINE, "config-epoch", "1000");
+        agent(new MemberName("cache", "a")).killServer();
+
+        for (int i = 0;
+                i < 30 && !(Objects.requireNonNull(state.group("cache")).phase() instanceof Phase.Electing);
+                i++) {
+            nowMillis += STEP_MILLIS;
+            deliverHeartbeats();
+            attacker.set(LINE, "source", "none");
+            arbiter.recordHeartbeat(attacker.heartbeat(), nanos() + 1);
+            evaluate();
+        }
+
+        assertThat(Objects.requireNonNull(state.group("cache")).phase())
+                .as("%s", arbiter.explain("cache", nanos(), nowMillis))
+                .isInstanceOf(Phase.Electing.class);
     }
 
     @Test

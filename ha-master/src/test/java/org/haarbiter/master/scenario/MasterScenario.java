@@ -32,6 +32,7 @@ import org.haarbiter.common.model.PreparationTask;
 import org.haarbiter.common.model.PreparationTask.Action;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.RoleGoal;
+import org.haarbiter.common.model.StampAuthenticator;
 import org.haarbiter.common.model.TargetRole;
 import org.haarbiter.common.scenario.ScenarioFile;
 import org.haarbiter.common.scenario.ScenarioLine;
@@ -87,7 +88,7 @@ final class MasterScenario {
     private static final long WALL_CLOCK_START_MILLIS = 1_000_000_000_000L;
     private static final String VERBS =
             "config, leader, step-down, partition, peer-report, steady, heartbeat, send, deliver, converge, wait, stall,"
-                    + " commit, fail, replay, dns-verified, sources, promote, switchover, failover, rebuild, remove, demote, pause,"
+                    + " commit, fail, replay, dns-verified, sources, promote, switchover, failover, rebuild, accept, remove, demote, pause,"
                     + " resume, policy, ack, adopt, release, hand-over, take-over, delete, register, schedule, confirm, unschedule, fence,"
                     + " unfence, rebuilds, drills, drill, traffic-class, hook, site, downtime, downtime-end, why, show, outage, restart,"
                     + " restart-without-log, apply, backup, restore, dns-repair, truncation, problems, dns, resolved";
@@ -219,6 +220,10 @@ final class MasterScenario {
                                 wallMillis() + line.number(line.argument(0, "time"), "a delay in ms"),
                                 "ann",
                                 "work on the rack"));
+            case "accept" ->
+                submit(
+                        requireLeader(line),
+                        new AdminCommand.AcceptMember(GROUP, line.argument(0, "member"), "ann", "it is expected"));
             case "confirm" -> submit(requireLeader(line), confirmCommand(line));
             case "unschedule" ->
                 submit(requireLeader(line), new AdminCommand.CancelSwitchover(GROUP, "ann", "postponed"));
@@ -348,8 +353,15 @@ final class MasterScenario {
             int syncReplicaTimeout = settings.waits().syncReplicaTimeoutMillis();
             FailoverCooldown cooldown = settings.cooldown();
             HookTimeouts hooks = settings.hooks();
+            StampAuthenticator stamps = settings.stamps();
             switch (parts[0]) {
                 case "heartbeat-timeout" -> heartbeatTimeout = line.millis(parts[1], "a timeout");
+                case "stamps" ->
+                    stamps = switch (parts[1]) {
+                        case "signed" -> StampAuthenticator.of("the masters' secret");
+                        case "unsigned" -> StampAuthenticator.WITHOUT_SECRET;
+                        default -> throw line.error("stamps is '" + parts[1] + "' (must be signed or unsigned)");
+                    };
                 case "lease" -> lease = line.millis(parts[1], "a lease");
                 case "replica-wait" -> replicaWait = line.millis(parts[1], "a wait");
                 case "drain-timeout" -> drain = line.millis(parts[1], "a timeout");
@@ -398,7 +410,7 @@ final class MasterScenario {
                     throw line.error("unknown setting '" + parts[0]
                             + "' (known: heartbeat-timeout, lease, replica-wait, drain-timeout, durability,"
                             + " max-lag, sync-replica-timeout, cooldown, switchover-hook-timeout,"
-                            + " failover-hook-timeout, adoption)");
+                            + " failover-hook-timeout, adoption, stamps)");
             }
             settings = new RuleSettings(
                     heartbeatTimeout,
@@ -411,7 +423,9 @@ final class MasterScenario {
                     settings.massFailure(),
                     cooldown,
                     settings.readMaxLagMillis(),
-                    hooks);
+                    hooks,
+                    settings.rebuilds(),
+                    stamps);
         }
     }
 

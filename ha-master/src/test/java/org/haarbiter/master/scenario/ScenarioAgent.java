@@ -101,6 +101,7 @@ final class ScenarioAgent {
     private boolean acceptsPeerRequests;
     private List<String> leasePeers = List.of();
     private long rememberedEpoch;
+    private String redisCluster = "cache";
     private EpochStamp stamp = EpochStamp.NONE;
     private boolean leaseGranted;
     private @Nullable PreparationTask finishedTask;
@@ -252,6 +253,7 @@ final class ScenarioAgent {
                 prior = new PriorPosition(prior.position(), prior.slack(), line.yesOrNo(value, setting));
             case "empty" -> empty = line.yesOrNo(value, setting);
             case "accepts-reads" -> rejectsReads = !line.yesOrNo(value, setting);
+            case "redis-cluster" -> redisCluster = value;
             case "site" -> site = value;
             case "version" -> version = value;
             case "uncloned" ->
@@ -307,6 +309,9 @@ final class ScenarioAgent {
             case "peer-listener" -> acceptsPeerRequests = line.yesOrNo(value, setting);
             case "persisted-epoch" -> rememberedEpoch = line.number(value, "an epoch");
             case "has-stamp" -> stamp = line.yesOrNo(value, setting) ? stamp : EpochStamp.NONE;
+            case "forged-epoch" ->
+                stamp = new EpochStamp(stamp.groupId(), line.number(value, "an epoch"), 1, 1, member())
+                        .withSignature(stamp.signature());
             case "foreign-epoch" -> stamp = new EpochStamp(-1, line.number(value, "an epoch"), 1, 1, member());
             case "peer-lease-granted" -> leaseGranted = line.yesOrNo(value, setting);
             case "data" ->
@@ -379,7 +384,7 @@ final class ScenarioAgent {
         if (goal.released()) {
             acceptedEpoch = 0;
             writableEpoch = 0;
-            stamp = stamp.releasedAt(goal.epoch());
+            stamp = stamp.releasedAt(goal.epoch(), goal.stamp().signature());
         }
         switch (goal.role()) {
             case OBSERVE -> {}
@@ -489,7 +494,7 @@ final class ScenarioAgent {
                                 writable,
                                 kind.electsPrimary()
                                         ? new ShardStatus(
-                                                "cache",
+                                                redisCluster,
                                                 primaries,
                                                 configEpoch,
                                                 source == null,

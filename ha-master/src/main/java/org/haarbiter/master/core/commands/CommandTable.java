@@ -40,6 +40,7 @@ public final class CommandTable {
             onGroup(AdminCommand.Rebuild.class, MemberCommands::rebuild),
             onGroup(AdminCommand.StartDowntime.class, MemberCommands::startDowntime),
             onGroup(AdminCommand.EndDowntime.class, MemberCommands::endDowntime),
+            onSnapshot(AdminCommand.AcceptMember.class, MemberCommands::accept),
             onGroup(AdminCommand.RemoveMember.class, MemberCommands::removeMember),
             onGroup(AdminCommand.ConfirmAddresses.class, AddressCommands::confirm)
                     .checking(CommandArguments::moves),

@@ -27,6 +27,19 @@ final class EnrollmentCommands {
         require(command.hash().matches("[0-9a-f]{64}"), "hash", "malformed", "64 hexadecimal digits");
         long millis = command.durationMillis();
         require(millis >= 1_000 && millis <= MAX_TOKEN_MILLIS, "durationMillis", millis, "one second to one day");
+        String member = command.member();
+        require(
+                member == null
+                        || (group != null && NameSyntax.NAME.matcher(member).matches()),
+                "member",
+                member,
+                "given with a group, and " + NameSyntax.NAME_EXPECTED);
+        long maxUses = member == null ? Enrollments.MAX_HOLDERS_PER_GROUP : 1;
+        require(
+                uses(command) >= 1 && uses(command) <= maxUses,
+                "uses",
+                command.uses(),
+                member == null ? "1 to " + maxUses : "1 with a member");
         List<String> hosts = hosts(command);
         require(
                 hosts.size() <= Enrollments.MAX_HOSTS && hosts.stream().allMatch(Enrollments.HOST.asMatchPredicate()),
@@ -43,7 +56,9 @@ final class EnrollmentCommands {
                 command.id(),
                 command.hash(),
                 Objects.requireNonNullElse(command.group(), ""),
+                Objects.requireNonNullElse(command.member(), ""),
                 hosts(command),
+                (int) uses(command),
                 timestampMillis + command.durationMillis(),
                 command.actor());
         return CommandOutcome.accepted(
@@ -87,6 +102,11 @@ final class EnrollmentCommands {
                 new EnrollmentEntries.CertificateRevoked(
                         holder.keyId(), holder.label(), command.actor(), command.reason(), timestampMillis),
                 "the key of " + holder.label() + " is revoked");
+    }
+
+    private static long uses(AdminCommand.CreateToken command) {
+        return Objects.requireNonNullElse(
+                command.uses(), command.member() == null ? Enrollments.DEFAULT_TOKEN_USES : 1L);
     }
 
     private static List<String> hosts(AdminCommand.CreateToken command) {

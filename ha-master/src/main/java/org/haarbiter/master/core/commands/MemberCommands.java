@@ -7,6 +7,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.model.ConfigSnapshot;
+import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.position.Position;
@@ -32,6 +33,30 @@ import org.jspecify.annotations.Nullable;
 /** Validates commands on members: fence, unfence, downtime, rebuild and removal. */
 final class MemberCommands {
     private MemberCommands() {}
+
+    /** Also valid while the log is outdated: the primary may have joined after the backup. */
+    static CommandOutcome accept(GroupSnapshot snapshot, AdminCommand.AcceptMember command) {
+        Group group = snapshot.group();
+        if (group == null) {
+            return CommandValidator.rejectNotAdopted(snapshot);
+        }
+        String name = command.member();
+        if (group.isAccepted(name)) {
+            return CommandOutcome.rejected(name + " is already accepted in group '" + group.name() + "'");
+        }
+        SortedMap<String, HostPort> waiting = snapshot.observations().unaccepted();
+        HostPort address = waiting.get(name);
+        if (address == null) {
+            return CommandOutcome.rejected("no agent named '" + name + "' waits to be accepted in group '"
+                    + group.name() + "' ("
+                    + (waiting.isEmpty() ? "start its agent first" : "waiting: " + String.join(", ", waiting.keySet()))
+                    + ")");
+        }
+        return CommandOutcome.accepted(
+                new MemberEntries.MemberAccepted(
+                        group.name(), name, address, command.actor(), command.reason(), snapshot.timestampMillis()),
+                name + " at " + address + " is accepted, and joins once it is verified to have no errant transactions");
+    }
 
     /**
      * Validates the removal of a member. A replica may have acknowledged writes that no other replica has yet, but the

@@ -1,7 +1,9 @@
 package org.haarbiter.master.core.commands;
 
 import java.util.TreeSet;
+import java.util.stream.LongStream;
 import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.master.core.observed.EpochReports;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.AdoptionCheck;
@@ -121,15 +123,13 @@ final class MoveCommands {
 
     /** The highest epoch that any agent of the group reports. */
     private static long newestEpoch(GroupSnapshot snapshot) {
-        long epoch = 0;
-        for (ReceivedReport lastReport : snapshot.reports().values()) {
-            epoch = Math.max(
-                    epoch,
-                    Math.max(
-                            lastReport.report().acceptedEpoch(),
-                            lastReport.report().peerLeaseStatus().persistedEpoch()));
-        }
-        return epoch;
+        return snapshot.reports().values().stream()
+                .map(ReceivedReport::report)
+                .flatMapToLong(report -> LongStream.of(
+                        report.acceptedEpoch(), report.peerLeaseStatus().persistedEpoch()))
+                .filter(epoch -> epoch <= EpochReports.MAX_UNVERIFIED_EPOCH)
+                .max()
+                .orElse(0);
     }
 
     private static CommandOutcome ownerChanged(

@@ -26,6 +26,9 @@ public record Enrollments(SortedMap<String, Token> tokens, SortedMap<String, Hol
     /** Bounds what a stolen token can add to the state. */
     public static final int MAX_HOLDERS_PER_GROUP = 64;
 
+    /** Enough for a large group or a quorum of five. */
+    public static final int DEFAULT_TOKEN_USES = 5;
+
     /** The most hosts in one token or certificate. */
     public static final int MAX_HOSTS = 16;
 
@@ -37,11 +40,33 @@ public record Enrollments(SortedMap<String, Token> tokens, SortedMap<String, Hol
      *
      * @param hash the SHA-256 of its secret
      * @param group the group that agents may join; empty for a token that joins masters
+     * @param member the only name that may join, which the token also accepts as a member; empty for any name
      * @param hosts the hosts that an agent may claim besides the address that it connects from
+     * @param usesLeft how many more keys it can enroll. Repeating a join with the same key is free
      */
-    public record Token(String id, String hash, String group, List<String> hosts, long expiresAtMillis, String actor) {
+    public record Token(
+            String id,
+            String hash,
+            String group,
+            String member,
+            List<String> hosts,
+            int usesLeft,
+            long expiresAtMillis,
+            String actor) {
         public Token {
             hosts = List.copyOf(hosts);
+        }
+
+        /** Who may join, for the audit log. */
+        public String describeScope() {
+            return member.isEmpty()
+                    ? "up to " + usesLeft + (group.isEmpty() ? " master(s)" : " agent(s) of " + group)
+                    : "member " + member + " of " + group;
+        }
+
+        /** This token after it has enrolled a new key. */
+        public Token used() {
+            return new Token(id, hash, group, member, hosts, usesLeft - 1, expiresAtMillis, actor);
         }
     }
 
@@ -92,6 +117,12 @@ public record Enrollments(SortedMap<String, Token> tokens, SortedMap<String, Hol
     /** A group's agents, or the masters if the group is empty. */
     public Collection<Holder> holdersOf(String group) {
         return holders.subMap(group + "/", group + (char) ('/' + 1)).values();
+    }
+
+    /** Whether this holder's key is already recorded under its name. */
+    public boolean hasKeyOf(Holder candidate) {
+        Holder known = holders.get(candidate.id());
+        return known != null && known.keyId().equals(candidate.keyId());
     }
 
     /** Whether the holder's own key is revoked. */

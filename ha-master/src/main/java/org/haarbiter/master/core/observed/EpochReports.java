@@ -3,13 +3,18 @@ package org.haarbiter.master.core.observed;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SortedMap;
+import java.util.SortedSet;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.function.Function;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.StampAuthenticator;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.Phase;
@@ -24,6 +29,9 @@ public final class EpochReports {
     /** No log issues a higher epoch. Higher reports are ignored, so that a faulty agent cannot make the epoch overflow. */
     public static final long MAX_EPOCH = 1L << 53;
 
+    /** The highest epoch that counts without a signature. A group that is adopted above it still has epochs left. */
+    public static final long MAX_UNVERIFIED_EPOCH = MAX_EPOCH / 2;
+
     private static final class AgentStamp {
         private final String member;
         private final HostPort address;
@@ -32,6 +40,11 @@ public final class EpochReports {
         /** The newest release that the agent has reported, as a decision at the release's epoch. */
         private EpochStamp release = EpochStamp.NONE;
 
+        /** The stamp of the latest heartbeat, which is older than {@link #stamp} after the agent's state was deleted. */
+        private EpochStamp latest = EpochStamp.NONE;
+
+        private boolean stampAuthentic;
+        private boolean releaseAuthentic;
         private long probedAfterSequence = -1;
         private ServerRole role;
 
@@ -52,7 +65,19 @@ public final class EpochReports {
         }
 
         EpochStamp newestDecision(Group group) {
-            return isReleasedAfter(group) && release.isAfter(stamp) ? release : stamp;
+            return isReleaseNewest(group) ? release : stamp;
+        }
+
+        private boolean isReleaseNewest(Group group) {
+            return isReleasedAfter(group) && release.isAfter(stamp);
+        }
+
+        boolean isAheadOf(Group group) {
+            return !group.issued(newestDecision(group));
+        }
+
+        boolean isAuthentic(Group group) {
+            return isReleaseNewest(group) ? releaseAuthentic : stampAuthentic;
         }
     }
 
@@ -67,7 +92,12 @@ public final class EpochReports {
     }
 
     private final PerAgent<AgentStamp> agents = new PerAgent<>(agent -> {});
+    private final StampAuthenticator authenticator;
     private boolean confirmed;
+
+    public EpochReports(StampAuthenticator authenticator) {
+        this.authenticator = authenticator;
+    }
 
     /** Records a heartbeat, and returns true if it has a newer stamp than the agent reported before. */
     public boolean record(Heartbeat heartbeat, long arrivedNanos, long timeoutNanos) {
@@ -75,15 +105,22 @@ public final class EpochReports {
         AgentStamp agent =
                 agents.touch(memberReport.member(), memberReport.agentName(), () -> new AgentStamp(memberReport));
         EpochStamp stamp = memberReport.agentStatus().stamp();
-        boolean newer = stamp.isAfter(agent.stamp) && stamp.epoch() <= MAX_EPOCH;
-        if (newer) {
-            agent.stamp = stamp;
-        }
         long releasedEpoch = stamp.releasedEpoch();
         long knownRelease = stamp.groupId() == agent.release.groupId() ? agent.release.epoch() : 0;
-        if (releasedEpoch > knownRelease && releasedEpoch <= MAX_EPOCH) {
-            agent.release = new EpochStamp(stamp.groupId(), releasedEpoch, 0, 0, "", releasedEpoch);
-            newer = true;
+        boolean newer = false;
+        if (stamp.isAfter(agent.stamp) || releasedEpoch > knownRelease) {
+            boolean authentic = authenticator.isAuthentic(memberReport);
+            long maxEpoch = authentic ? MAX_EPOCH : MAX_UNVERIFIED_EPOCH;
+            if (stamp.isAfter(agent.stamp) && stamp.epoch() <= maxEpoch) {
+                agent.stamp = stamp;
+                agent.stampAuthentic = authentic;
+                newer = true;
+            }
+            if (releasedEpoch > knownRelease && releasedEpoch <= maxEpoch) {
+                agent.release = new EpochStamp(stamp.groupId(), releasedEpoch, 0, 0, "", releasedEpoch, "");
+                agent.releaseAuthentic = authentic;
+                newer = true;
+            }
         }
         if (newer
                 || agent.probedAfterSequence != heartbeat.probedAfterSequence()
@@ -92,6 +129,7 @@ public final class EpochReports {
             agent.changedNanos = arrivedNanos;
         }
         agent.arrivedNanos = arrivedNanos;
+        agent.latest = stamp;
         agent.role = ServerRole.of(memberReport);
         return newer;
     }
@@ -220,13 +258,60 @@ public final class EpochReports {
                 .orElse(Long.MIN_VALUE);
     }
 
+    /** The members among {@link #unknownTo} whose stamp may be forged. No rule acts on such a stamp. */
+    public SortedSet<String> unverified(Group group) {
+        return membersOf(agentsAheadOfLog(group).stream().filter(agent -> !agent.isAuthentic(group)));
+    }
+
+    /** The members that still report a stamp which is missing from the log, and is ignored because the primary contradicts it. */
+    public SortedSet<String> ignored(Group group) {
+        List<AgentStamp> counted = agentsAheadOfLog(group);
+        return membersOf(agents.values().stream()
+                .filter(agent -> agent.isAheadOf(group)
+                        && !counted.contains(agent)
+                        && (!group.issued(agent.latest) || agent.latest.releasedEpoch() > group.epoch())));
+    }
+
+    /** The members that have reported, and cannot prove with a stamp that these masters have managed them. */
+    public SortedSet<String> withoutAuthenticStamp() {
+        SortedSet<String> members = membersOf(agents.values().stream());
+        agents.forEach(agent -> {
+            if (agent.stampAuthentic || !authenticator.isEnabled()) {
+                members.remove(agent.member);
+            }
+        });
+        return members;
+    }
+
+    /** True if the member has an authentic stamp that is missing from the log: it may have joined after the backup. */
+    public boolean hasJoinedSince(Group group, String member) {
+        return agents.values().stream()
+                .anyMatch(agent -> agent.member.equals(member) && agent.stampAuthentic && !group.issued(agent.stamp));
+    }
+
+    /** Discards what the agents of this member have reported. */
+    public void forget(String member) {
+        agents.remove(member);
+    }
+
+    private static SortedSet<String> membersOf(Stream<AgentStamp> agentStamps) {
+        return agentStamps.map(agent -> agent.member).collect(Collectors.toCollection(TreeSet::new));
+    }
+
+    /**
+     * An unverifiable stamp may be forged, or come from masters with another secret or none. It counts until the log is
+     * confirmed, and while the primary is ahead of the log too. Otherwise one replica could stop all decisions, and have the primary fenced.
+     */
     private List<AgentStamp> agentsAheadOfLog(Group group) {
         List<AgentStamp> ahead = new ArrayList<>();
         agents.forEach(agent -> {
-            if (!group.issued(agent.newestDecision(group))) {
+            if (agent.isAheadOf(group)) {
                 ahead.add(agent);
             }
         });
+        if (confirmed && !ahead.isEmpty() && ahead.stream().noneMatch(agent -> agent.member.equals(group.primary()))) {
+            ahead.removeIf(agent -> !agent.isAuthentic(group));
+        }
         return ahead;
     }
 

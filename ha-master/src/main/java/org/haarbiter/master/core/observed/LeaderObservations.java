@@ -2,6 +2,7 @@ package org.haarbiter.master.core.observed;
 
 import java.util.SortedMap;
 import java.util.SortedSet;
+import org.haarbiter.common.model.HostPort;
 import org.haarbiter.master.core.state.Detection;
 import org.jspecify.annotations.Nullable;
 
@@ -27,6 +28,7 @@ import org.jspecify.annotations.Nullable;
  * @param nextRejoinNanos the earliest time at which each member that has rejoined before may do so again
  * @param phaseMicros the durations of the current switch's phases so far, for the log
  * @param detection how long the primary has not served writes, for the log entry of a failover that starts now
+ * @param unaccepted the server address of each agent that is ignored until an admin accepts its name
  */
 public record LeaderObservations(
         SortedMap<String, Long> leaseGrantedNanos,
@@ -42,4 +44,5 @@ public record LeaderObservations(
         @Nullable String hookVeto,
         SortedMap<String, Long> nextRejoinNanos,
         SortedMap<String, Long> phaseMicros,
-        Detection detection) {}
+        Detection detection,
+        SortedMap<String, HostPort> unaccepted) {}

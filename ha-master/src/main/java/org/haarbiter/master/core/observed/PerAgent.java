@@ -72,6 +72,11 @@ public final class PerAgent<V> {
         }
     }
 
+    /** Removes the values of a member's agents. */
+    void remove(String member) {
+        values.values().removeIf(slot -> slot.member.equals(member));
+    }
+
     /** Visits the values in the order in which their agents first reported, without copying them. */
     void forEach(Consumer<V> action) {
         values.values().forEach(slot -> action.accept(slot.value));

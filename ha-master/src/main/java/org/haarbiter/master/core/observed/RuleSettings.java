@@ -1,6 +1,7 @@
 package org.haarbiter.master.core.observed;
 
 import org.haarbiter.common.model.Leases;
+import org.haarbiter.common.model.StampAuthenticator;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -18,6 +19,7 @@ import org.jspecify.annotations.Nullable;
  * @param readMaxLagMillis the maximum lag of a replica that serves reads
  * @param hooks how long switches wait for hooks
  * @param rebuilds the limits on automatic rebuilds
+ * @param stamps signs and verifies the agents' stamps
  */
 public record RuleSettings(
         int heartbeatTimeoutMillis,
@@ -31,9 +33,10 @@ public record RuleSettings(
         FailoverCooldown cooldown,
         int readMaxLagMillis,
         HookTimeouts hooks,
-        RebuildLimits rebuilds) {
+        RebuildLimits rebuilds,
+        StampAuthenticator stamps) {
 
-    /** Uses the default limits on automatic rebuilds. */
+    /** Uses the default limits on automatic rebuilds, and authenticates no agent. */
     public RuleSettings(
             int heartbeatTimeoutMillis,
             int leaseMillis,
@@ -58,7 +61,8 @@ public record RuleSettings(
                 cooldown,
                 readMaxLagMillis,
                 hooks,
-                RebuildLimits.DEFAULTS);
+                RebuildLimits.DEFAULTS,
+                StampAuthenticator.DISABLED);
     }
     /**
      * Timeouts and delays of individual steps.
@@ -84,7 +88,8 @@ public record RuleSettings(
                 cooldown,
                 readMaxLagMillis,
                 hooks,
-                rebuilds);
+                rebuilds,
+                stamps);
     }
 
     /** The lowest possible limit on a candidate's lag, in ms. */

@@ -31,6 +31,11 @@ public final class UnconnectedAgents {
                 heartbeat.report().member(), (member, last) -> last.session() == heartbeat.session() ? null : last);
     }
 
+    /** Drops the report of this member. */
+    public void forget(String member) {
+        heartbeats.remove(member);
+    }
+
     /** Drops the agents that have not reported since this time: they have exited or cannot reach this master. */
     public void expireBefore(long nanos) {
         if (!heartbeats.isEmpty()) {

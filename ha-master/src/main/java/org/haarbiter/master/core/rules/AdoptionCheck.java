@@ -155,6 +155,19 @@ public final class AdoptionCheck {
                         namePrimaryRemedy(snapshot));
             }
         }
+        SortedSet<String> unverified = snapshot.epochs().withoutAuthenticStamp();
+        if (requester == null
+                && snapshot.registered() == null
+                && !unverified.isEmpty()
+                && TransitionEffects.wasAdoptedSince(snapshot)) {
+            return new Block(
+                    "not adopted: the agents report decisions that are missing from the log, and the masters cannot verify that they have managed "
+                            + String.join(", ", unverified),
+                    new Remedy(
+                            "Stop every agent that does not belong to the group, and revoke its certificate. If the others belong to it, name the member with the newest data: 'hactl promote "
+                                    + snapshot.name() + " MEMBER --reason ...'.",
+                            ""));
+        }
         String mismatch = registrationMismatch(snapshot);
         if (mismatch != null) {
             return new Block(
@@ -366,6 +379,7 @@ public final class AdoptionCheck {
         }
         for (ReceivedReport lastReport : snapshot.reports().values()) {
             MemberReport report = lastReport.report();
+
             // A replica of the primary may have sent acks, and counts even while it is down. Other members join once
             // they are fenced and their history is known: a former writer may have commits that are still waiting, and
             // may still have the new primary as its configured source.

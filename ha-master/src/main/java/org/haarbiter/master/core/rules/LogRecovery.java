@@ -2,6 +2,7 @@ package org.haarbiter.master.core.rules;
 
 import java.util.List;
 import java.util.SortedMap;
+import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
 import org.haarbiter.common.model.EpochStamp;
@@ -51,6 +52,16 @@ public final class LogRecovery {
                                 .map(entry ->
                                         entry.getKey() + " (" + entry.getValue().describe() + ")")
                                 .collect(Collectors.joining(", "));
+        SortedSet<String> unverified = epochs.unverified(group);
+        if (!unverified.isEmpty()) {
+            // No command names a member here, because an attacker may have chosen it.
+            return new Block(
+                    message + "; the masters cannot verify the reports of " + String.join(", ", unverified),
+                    new Remedy(
+                            "Find out which member has the newest data, and run 'hactl promote " + group.name()
+                                    + " MEMBER --reason ...'. If the masters were not restored, such an agent may be compromised: revoke its certificate first.",
+                            ""));
+        }
         if (newest.releasedEpoch() > 0) {
             return new Block(
                     message,

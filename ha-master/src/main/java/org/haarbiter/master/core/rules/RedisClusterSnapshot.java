@@ -28,7 +28,7 @@ record RedisClusterSnapshot(GroupSnapshot own, int primaries, List<GroupSnapshot
 
     /** Collects the shards. Takes time in proportion to the number of groups in the fleet. */
     static RedisClusterSnapshot of(GroupSnapshot own) {
-        ShardStatus status = ReceivedReport.latestShardStatus(own.reports().values().stream());
+        ShardStatus status = viewOf(own);
         List<GroupSnapshot> others = new ArrayList<>();
         for (Group group : own.state().groups().values()) {
             if (status == null
@@ -37,7 +37,7 @@ record RedisClusterSnapshot(GroupSnapshot own, int primaries, List<GroupSnapshot
                 continue;
             }
             GroupSnapshot other = own.snapshotOf().apply(group.name());
-            ShardStatus otherStatus = ReceivedReport.latestShardStatus(other.reports().values().stream());
+            ShardStatus otherStatus = viewOf(other);
             if ((otherStatus != null && otherStatus.cluster().equals(status.cluster()))
                     || (group.phase() instanceof Phase.Electing electing
                             && electing.cluster().equals(status.cluster()))) {
@@ -45,6 +45,15 @@ record RedisClusterSnapshot(GroupSnapshot own, int primaries, List<GroupSnapshot
             }
         }
         return new RedisClusterSnapshot(own, status == null ? 0 : status.primaries(), others);
+    }
+
+    /**
+     * A shard's view of its cluster; null if unknown. The running primary's comes first. Otherwise a compromised replica could claim to be
+     * in another Redis Cluster, and block the elections there with a false epoch.
+     */
+    private static @Nullable ShardStatus viewOf(GroupSnapshot shard) {
+        ShardStatus primary = statusOf(shard.runningReport(shard.adopted().primary()));
+        return primary != null ? primary : ReceivedReport.latestShardStatus(shard.reports().values().stream());
     }
 
     static @Nullable ShardStatus statusOf(@Nullable ReceivedReport lastReport) {

@@ -441,6 +441,13 @@ public record ClusterState(
         return next.build();
     }
 
+    /** The state in which the group has accepted this name. The caller adds the event. */
+    ClusterState withAccepted(Group group, String member) {
+        Builder next = new Builder(this);
+        next.groups = persistent(groups).plus(group.name(), group.withAccepted(member));
+        return next.build();
+    }
+
     /** The roster is part of the embedded DNS server's zone, which lists the masters as name servers. */
     ClusterState withEnrollments(Enrollments changed, AuditEvent event) {
         Builder next = new Builder(this);

@@ -11,6 +11,7 @@ import java.util.TreeSet;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MasterAddresses;
 import org.haarbiter.master.core.enrollment.Enrollments;
+import org.jspecify.annotations.Nullable;
 
 /** The log entries that change the {@link Enrollments}. They belong to no group, so they never delay a decision. */
 public final class EnrollmentEntries {
@@ -29,7 +30,7 @@ public final class EnrollmentEntries {
                 return state;
             }
             String text = "token " + token.id() + " joins "
-                    + (token.group().isEmpty() ? "masters" : "agents of " + token.group()) + " until "
+                    + token.describeScope() + " until "
                     + Instant.ofEpochSecond(token.expiresAtMillis() / 1_000) + ": " + reason;
             return state.withEnrollments(
                     state.enrollments().withTokens(tokens),
@@ -66,25 +67,66 @@ public final class EnrollmentEntries {
     @LogEntry.Kind("certificate-issued")
     public record CertificateIssued(Enrollments.Holder holder, String token, String source, long timestampMillis)
             implements AtAnyEpoch {
+
+        /** Why this holder must not get a certificate with the token of this ID, or by a renewal if that is empty; null if it may. */
+        public static @Nullable String rejection(ClusterState state, Enrollments.Holder holder, String tokenId) {
+            Enrollments enrollments = state.enrollments();
+            String conflict = enrollments.conflict(holder);
+            if (conflict != null || tokenId.isEmpty()) {
+                return conflict;
+            }
+            Enrollments.Token token = enrollments.tokens().get(tokenId);
+            if (token == null) {
+                return "token " + tokenId + " is revoked";
+            }
+            if (!token.member().isEmpty() && !token.member().equals(holder.name())) {
+                return "token " + tokenId + " is for member " + token.member() + ", not " + holder.name()
+                        + "; join with --member " + token.member();
+            }
+            if (enrollments.hasKeyOf(holder)) {
+                return null;
+            }
+            if (token.usesLeft() <= 0) {
+                return "token " + tokenId
+                        + " is used up; create another with 'hactl token create'. If fewer hosts have joined than you expected, check 'hactl certificate list'";
+            }
+            // A name that is free again after a revocation would otherwise give any token's holder a place in the
+            // group.
+            Group group = state.group(holder.group());
+            return group != null
+                            && group.isAccepted(holder.name())
+                            && token.member().isEmpty()
+                    ? holder.name() + " is a member of " + holder.group()
+                            + "; its new key needs a token from 'hactl token create " + holder.group() + " --member "
+                            + holder.name() + "'"
+                    : null;
+        }
+
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
             Enrollments before = state.enrollments();
-            if (before.conflict(holder) != null
-                    || (!token.isEmpty() && !before.tokens().containsKey(token))) {
+            if (rejection(state, holder, token) != null) {
                 return state;
             }
+            Enrollments.Token used = before.tokens().get(token);
+            Enrollments after = used == null || before.hasKeyOf(holder)
+                    ? before
+                    : before.withTokens(ClusterState.persistent(before.tokens()).plus(token, used.used()));
+            Group group = used == null || used.member().isEmpty() ? null : state.group(holder.group());
             String text = holder.label() + " at " + String.join(", ", holder.hosts()) + " has a certificate until "
-                    + Instant.ofEpochMilli(holder.expiresAtMillis());
-            return state.withEnrollments(
-                    before.withHolder(holder),
-                    event(
-                            index,
-                            this,
-                            0,
-                            "certificate-issued",
-                            token.isEmpty() ? "arbiter" : "token " + token,
-                            text,
-                            details("key", holder.keyId(), "source", source)));
+                    + Instant.ofEpochMilli(holder.expiresAtMillis())
+                    + (group == null ? "" : ", and is accepted as a member");
+            return (group == null ? state : state.withAccepted(group, holder.name()))
+                    .withEnrollments(
+                            after.withHolder(holder),
+                            event(
+                                    index,
+                                    this,
+                                    0,
+                                    "certificate-issued",
+                                    token.isEmpty() ? "arbiter" : "token " + token,
+                                    text,
+                                    details("key", holder.keyId(), "source", source)));
         }
     }
 

@@ -231,6 +231,11 @@ public record Group(
         return replicas;
     }
 
+    /** True if this is the name of a member, or one that an admin has accepted. */
+    public boolean isAccepted(String member) {
+        return members.containsKey(member) || history.membership().accepted().contains(member);
+    }
+
     /** True if an operator has taken the member out of service. */
     public boolean isOutOfService(String member) {
         return maintenance.overrides().fenced().containsKey(member);
@@ -433,9 +438,7 @@ public record Group(
         changed.put(member.name(), member);
         return with(builder -> {
             builder.members = changed;
-            builder.membership = history.membership().removed().contains(member.name())
-                    ? history.membership().withRemoved(member.name(), false)
-                    : history.membership();
+            builder.membership = history.membership().withJoined(member.name());
         });
     }
 
@@ -455,7 +458,7 @@ public record Group(
             builder.serving = dns.serving().without(name);
             builder.overrides = maintenance.overrides().withFenced(name, null);
             builder.minPosition = newMinPosition;
-            builder.membership = history.membership().withRemoved(name, true);
+            builder.membership = history.membership().withRemoved(name);
         });
     }
 
@@ -465,6 +468,12 @@ public record Group(
      */
     public boolean isAtFirstEpoch() {
         return epoch == history.membership().firstEpoch();
+    }
+
+    Group withAccepted(String member) {
+        return isAccepted(member)
+                ? this
+                : with(builder -> builder.membership = history.membership().withAccepted(member));
     }
 
     Group withRequiredAcks(int newRequiredAcks) {

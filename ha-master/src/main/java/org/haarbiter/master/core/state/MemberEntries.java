@@ -125,6 +125,7 @@ public final class MemberEntries {
                                     groupId == 0 ? Revisions.token(index, timestampMillis) : groupId,
                                     epoch,
                                     new TreeSet<>(),
+                                    new TreeSet<>(),
                                     false,
                                     Revisions.NONE)),
                     new Group.DnsState(
@@ -270,6 +271,25 @@ public final class MemberEntries {
                             actor,
                             description + ": " + reason,
                             details("cluster", ownerCluster)));
+        }
+    }
+
+    /** An admin has accepted a new name. The masters no longer ignore its agent, so it can join. Applies in any phase. */
+    @LogEntry.Kind("member-accepted")
+    public record MemberAccepted(
+            String group, String member, HostPort address, String actor, String reason, long timestampMillis)
+            implements OfGroup {
+
+        @Override
+        public @Nullable GroupChange change(Group current, ClusterState state, long index) {
+            return current.isAccepted(member)
+                    ? null
+                    : GroupChange.of(
+                                    current.withAccepted(member),
+                                    member + " at " + address + " is accepted: " + reason,
+                                    "member",
+                                    member)
+                            .by(actor);
         }
     }
 
