@@ -110,7 +110,7 @@ final class MasterRestoreFaults {
             return true;
         }
         List<SimAgent> lagging = group.agents.stream()
-                .filter(agent -> !agent.storedStamp().equals(latest))
+                .filter(agent -> !agent.storedStamp().withSignature("").equals(latest))
                 .toList();
         if (lagging.size() != 1) {
             return lagging.isEmpty();

@@ -10,6 +10,8 @@ enum SeedRange {
     COMBINED(600_000_001),
     /** No operator: the group must recover on its own, and then survive faults that never heal. */
     UNATTENDED(700_000_001),
+    /** {@link LyingAgentSimulation}. */
+    LYING_AGENT(800_000_001),
     /** {@link ShardSimulation} with leases. */
     LEASED_REDIS_CLUSTER(1_000_000_001),
     /** {@link ShardSimulation} without leases. */

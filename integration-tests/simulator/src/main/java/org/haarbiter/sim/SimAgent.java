@@ -4,6 +4,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.TreeMap;
 import java.util.function.Consumer;
+import java.util.function.UnaryOperator;
 import org.haarbiter.agent.core.AgentCore;
 import org.haarbiter.agent.core.AgentTimeouts;
 import org.haarbiter.agent.core.HostStatus;
@@ -69,6 +70,12 @@ final class SimAgent extends SimAgentProcess {
 
     /** Called with the donor when an automatic rebuild starts. */
     Consumer<SimServer> onRebuild = donor -> {};
+
+    /** Falsifies the heartbeats of a compromised agent. */
+    UnaryOperator<Heartbeat> heartbeatFilter = UnaryOperator.identity();
+
+    /** Falsifies its responses to peer lease requests. */
+    UnaryOperator<PeerLeaseResponse> peerResponseFilter = UnaryOperator.identity();
 
     private @Nullable RunningStep lastRebuild;
 
@@ -243,7 +250,8 @@ final class SimAgent extends SimAgentProcess {
         if (goal != null) {
             if (goal.released()) {
                 storedStamp = storedStamp.releasedAt(
-                        response.goal().released() ? response.goal().epoch() : 0);
+                        response.goal().released() ? response.goal().epoch() : 0,
+                        response.goal().stamp().signature());
             } else if (goal.epoch() < acceptedEpoch) {
                 throw world.invariants.violation(
                         "2 epochs are monotonic",
@@ -346,7 +354,7 @@ final class SimAgent extends SimAgentProcess {
         }
         SimMaster lastLeader = leader;
         boolean toLeader = !due && lastLeader != null && lastLeader.isUp();
-        world.sendHeartbeat(this, toLeader ? List.of(lastLeader) : world.masters, heartbeat);
+        world.sendHeartbeat(this, toLeader ? List.of(lastLeader) : world.masters, heartbeatFilter.apply(heartbeat));
     }
 
     private static HostStatus hostStatus(@Nullable Goal goal) {
@@ -397,7 +405,7 @@ final class SimAgent extends SimAgentProcess {
         PeerLeaseResponse response = agentCore.onPeerRequest(request, host -> true, clock());
         world.count(response.granted() ? "peer-lease-granted" : "peer-lease-rejected");
         advance(agentCore);
-        return response;
+        return peerResponseFilter.apply(response);
     }
 
     @Override

@@ -109,6 +109,10 @@ public final class Simulation {
         SeedRange range = SeedRange.of(seed);
         return switch (range) {
             case GENERAL, REBUILDS, COMBINED, UNATTENDED -> runGroups(seed, range, random, fleetSize, keepTrace);
+            case LYING_AGENT -> {
+                World world = new World(LyingAgentSimulation.config(random), random.split("world"), keepTrace);
+                yield run(seed, world, keepTrace, new LyingAgentSimulation(world, random)::run);
+            }
             case LEASED_REDIS_CLUSTER, REDIS_CLUSTER -> {
                 ReplicationProtocol kind = range == SeedRange.REDIS_CLUSTER
                         ? ReplicationProtocol.REDIS_CLUSTER
@@ -456,6 +460,12 @@ public final class Simulation {
                 }
                 if (world.invariants.latestState().isOwnedElsewhere(group.name)) {
                     world.takeOver(group);
+                }
+                if (committed != null) {
+                    group.servers.stream()
+                            .filter(server -> !committed.isAccepted(server.name))
+                            .forEach(server -> world.command(new AdminCommand.AcceptMember(
+                                    group.name, server.name, "operator", "it is expected")));
                 }
                 if (committed != null) {
                     rebuildDiverged(world, group, committed);

@@ -13,6 +13,7 @@ import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.common.model.HeartbeatResponse;
 import org.haarbiter.common.model.PeerLeaseRequest;
 import org.haarbiter.common.model.PeerLeaseResponse;
+import org.haarbiter.common.model.StampAuthenticator;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.master.core.observed.DefaultPolicies;
 import org.haarbiter.master.core.observed.FailoverCooldown;
@@ -118,7 +119,8 @@ final class World {
                 multiGroup ? new FailoverCooldown(300, 1_500, 4_000) : FailoverCooldown.NONE,
                 10_000,
                 HookTimeouts.NONE,
-                RebuildFaults.LIMITS);
+                RebuildFaults.LIMITS,
+                StampAuthenticator.of("the secret of the simulated masters"));
         this.invariants = new InvariantChecker(this);
         this.dns = new SimDns(this, random.split("dns"));
         this.recoveryRandom = random.split("recovery");

@@ -55,6 +55,27 @@ final class MutantCatalog {
 
     static final List<Mutant> DEFAULTS = List.of(
             mutant(
+                    SeedRange.LYING_AGENT,
+                    "the masters believe a stamp without checking its signature",
+                    LyingAgentSimulation.INVARIANT,
+                    master("observed/EpochReports"),
+                    "boolean authentic = authenticator.isAuthentic(memberReport);",
+                    "boolean authentic = true;"),
+            mutant(
+                    SeedRange.LYING_AGENT,
+                    "a replica's unverified stamp counts although the primary contradicts it",
+                    LyingAgentSimulation.INVARIANT,
+                    master("observed/EpochReports"),
+                    "ahead.removeIf(agent -> !agent.isAuthentic(group));",
+                    ""),
+            mutant(
+                    SeedRange.LYING_AGENT,
+                    "a new name takes part before an admin has accepted it",
+                    LyingAgentSimulation.INVARIANT,
+                    master("GroupTracker"),
+                    "if (adopted != null && !isAdmitted(adopted, report)) {",
+                    "if (false) {"),
+            mutant(
                     SeedRange.ELASTICSEARCH,
                     "an Elasticsearch cluster is selected with an old end of the stream",
                     LOST_WRITE,

@@ -16,7 +16,7 @@ class SeedsTest {
     void everySeedKeepsInvariantsAndMakesProgress(SeedRange range) throws InterruptedException {
         int seeds = switch (range) {
             case GENERAL -> SEEDS;
-            case REBUILDS, LEASED_REDIS_CLUSTER -> SEEDS / 10;
+            case REBUILDS, LYING_AGENT, LEASED_REDIS_CLUSTER -> SEEDS / 10;
             case COMBINED, UNATTENDED, ELASTICSEARCH -> SEEDS / 20;
             case REDIS_CLUSTER -> SEEDS / 50;
         };
