@@ -1,13 +1,17 @@
 package org.haarbiter.system.operations;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.security.MessageDigest;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Objects;
 import java.util.TreeMap;
@@ -63,14 +67,7 @@ class MasterJoinIT {
 
     @Test
     void clusterGrowsAndOutlivesItsFirstMaster() throws Exception {
-        String agentLine = setUp(1, "init --group orders --timing wan");
-        Files.writeString(directory.resolve("m1/ha-master.yaml"), "adoption: automatic\n", StandardOpenOption.APPEND);
-        startMaster(1);
-        for (int member = 21; member <= 23; member++) {
-            enroll(member, 1, agentLine);
-            startAgent(member);
-        }
-        awaitWrite(21);
+        String agentLine = startGroup();
 
         String masterToken = token(hactl("token create --master")).text();
         for (int number = 2; number <= 3; number++) {
@@ -95,7 +92,7 @@ class MasterJoinIT {
         awaitWrite(22, 23);
 
         // Without the root key, agents and masters still join.
-        enroll(24, 3, hactl("token create orders"));
+        enroll(24, 3, hactl("token create orders --member db24"));
         assertThat(enrollments.values().stream()
                         .map(AgentEnrollment::groupSecret)
                         .distinct())
@@ -105,7 +102,7 @@ class MasterJoinIT {
         startMaster(4);
         awaitConnections(3);
         hactl("token revoke " + masterToken + " --reason done");
-        assertThat(hactl("token list")).contains("agents of orders").doesNotContain("masters");
+        assertThat(hactl("token list")).contains("db24 of orders").doesNotContain("masters");
 
         // The agents replace the certificates that m1 issued, so that revoking it locks none of them out.
         Polling.await("renewals", TIMEOUT)
@@ -130,6 +127,126 @@ class MasterJoinIT {
                             JoinToken.parse(masterToken).secret(),
                             enrollments.firstEntry().getValue().groupSecret());
         }
+    }
+
+    /** Executes the recoveries of docs/explanation/threat-model.md. Those of masters are in the test above. */
+    @Test
+    void stolenCredentialsAreUselessAfterRecovery() throws Exception {
+        String stolen = startGroup();
+
+        // With the join token, two new names claim a newer epoch. So does a replica with its own key.
+        Objects.requireNonNull(agents.remove(23)).close();
+        String signed = Files.readString(directory.resolve("db23/epoch"));
+        for (int member = 23; member <= 25; member++) {
+            if (member > 23) {
+                enroll(member, 1, stolen);
+            }
+            Files.writeString(
+                    directory.resolve("db" + member + "/epoch"),
+                    signed.replaceFirst("\\d+", "9").replace("db21", "db23"));
+            startAgent(member);
+        }
+        Polling.await("the attack to be reported", TIMEOUT)
+                .untilAsserted(() -> assertThat(
+                                run("hactl", "-o json group show orders").out())
+                        .contains("STAMP_NOT_VERIFIED", "member accept orders db24", "member accept orders db25")
+                        .doesNotContain("LOG_BEHIND_AGENTS"));
+        assertThatThrownBy(() -> enroll(26, 1, stolen)).hasMessageContaining("is used up");
+        awaitWrite(21);
+
+        hactl("token revoke " + token(stolen).id() + " --reason stolen");
+        for (int member = 23; member <= 25; member++) {
+            hactl("certificate revoke orders db" + member + " --yes --reason stolen");
+            try (AgentNode revoked = Objects.requireNonNull(agents.remove(member))) {
+                Polling.await("the revoked agent to be disconnected", TIMEOUT)
+                        .until(() -> revoked.mastersConnected() == 0);
+            }
+        }
+        assertThatThrownBy(() -> enroll(26, 1, stolen)).hasMessageContaining("unknown, expired or revoked");
+        String general = hactl("token create orders");
+        assertThatThrownBy(() -> enroll(23, 1, general)).hasMessageContaining("this key is revoked");
+
+        // The host is reinstalled. Only a token for that member gives its name a new key.
+        Files.move(directory.resolve("db23"), directory.resolve("compromised"));
+        assertThatThrownBy(() -> enroll(23, 1, general)).hasMessageContaining("--member db23");
+        enroll(23, 1, hactl("token create orders --member db23"));
+        enroll(26, 1, hactl("token create orders --member db26"));
+        enroll(27, 1, general);
+        for (int member : List.of(23, 26, 27)) {
+            startAgent(member);
+        }
+        Polling.await("db27 to be accepted", TIMEOUT)
+                .until(() -> run("hactl", "member accept orders db27 --reason expected")
+                                .exitCode()
+                        == 0);
+        Polling.await("the new members", TIMEOUT)
+                .untilAsserted(() -> assertThat(auditLog()).contains("db26 is a new replica", "db27 is a new replica"));
+        assertThat(auditLog()).doesNotContain("switch-started", "LOG_OUTDATED", "db24 is a new", "db25 is a new");
+
+        // A user's token ends with its line.
+        String secret = JoinToken.randomHex(32);
+        new TlsDirectory(directory.resolve("m1/tls")).write(Path.of("eve.token"), secret);
+        Files.writeString(
+                directory.resolve("eve.yaml"),
+                "masters: ['" + NETWORK + "1:7301']\nca: " + directory.resolve("m1/tls/ca.crt") + "\ntoken-file: "
+                        + directory.resolve("m1/tls/eve.token") + "\n");
+        byte[] hash = MessageDigest.getInstance("SHA-256").digest(secret.getBytes(StandardCharsets.UTF_8));
+        Path tokens = directory.resolve("m1/tls/api-tokens");
+        Files.writeString(tokens, "eve admin " + HexFormat.of().formatHex(hash) + "\n");
+        Polling.await("the token to be valid", TIMEOUT)
+                .until(() -> run("hactl", "token list", "eve.yaml").exitCode() == 0);
+        Files.writeString(tokens, "");
+        Polling.await("the token to be rejected", TIMEOUT)
+                .untilAsserted(() ->
+                        assertThat(run("hactl", "token list", "eve.yaml").err()).contains("token"));
+        awaitWrite(21);
+    }
+
+    @Test
+    void restoredMasterCatchesUpOnlyWithItsSecret() throws Exception {
+        startGroup();
+        hactl("backup backup.json");
+        hactl("switchover orders --to db22 --reason test");
+        awaitWrite(22);
+
+        Path secret = directory.resolve("m1/tls/cluster-secret");
+        String original = Files.readString(secret);
+        Objects.requireNonNull(masters.remove(1)).close();
+        Files.writeString(secret, JoinToken.randomHex(32));
+        succeed("ha-master", "restore --config m1/ha-master.yaml backup.json");
+        startMaster(1);
+        Polling.await("the master to wait", TIMEOUT)
+                .untilAsserted(
+                        () -> assertThat(run("hactl", "why orders").out()).contains("cannot verify the reports of"));
+
+        Objects.requireNonNull(masters.remove(1)).close();
+        Files.writeString(secret, original);
+        startMaster(1);
+        Polling.await("the master to catch up", TIMEOUT)
+                .untilAsserted(() -> assertThat(auditLog()).contains("rule LOG_OUTDATED", "adopted with primary db22"));
+        awaitWrite(22);
+    }
+
+    /** Starts one master and the members db21 to db23, and returns the output of {@code init}, which has their token. */
+    private String startGroup() throws Exception {
+        String agentLine = setUp(1, "init --group orders --timing wan");
+        Files.writeString(directory.resolve("m1/ha-master.yaml"), "adoption: automatic\n", StandardOpenOption.APPEND);
+        startMaster(1);
+        for (int member = 21; member <= 23; member++) {
+            enroll(member, 1, agentLine);
+        }
+        for (int member = 21; member <= 23; member++) {
+            startAgent(member);
+        }
+        awaitWrite(21);
+        Polling.await("a stamp on each agent", TIMEOUT)
+                .until(() -> servers.keySet().stream()
+                        .allMatch(member -> Files.exists(directory.resolve("db" + member + "/epoch"))));
+        return agentLine;
+    }
+
+    private String auditLog() throws IOException {
+        return Files.readString(directory.resolve("m1/audit.jsonl"));
     }
 
     private String setUp(int number, String words) throws Exception {
@@ -161,6 +278,9 @@ class MasterJoinIT {
                 JoinClient.connect(new HostPort(NETWORK + master, 7501), token(printed))
                         .enrollAgent(
                                 "db" + member, List.of(NETWORK + member), directory.resolve("db" + member + "/tls")));
+        if (servers.containsKey(member)) {
+            return;
+        }
         MemoryServer server = fleet.add(new HostPort(NETWORK + member, 3306));
         if (!servers.isEmpty() && master == 1) {
             server.configureSource(servers.firstEntry().getValue().address());
@@ -224,10 +344,13 @@ class MasterJoinIT {
     }
 
     private CommandOutput run(String program, String words) throws Exception {
+        return run(program, words, "m1/hactl.yaml");
+    }
+
+    private CommandOutput run(String program, String words, String hactlSettings) throws Exception {
         ProcessBuilder command = new ProcessBuilder(Checkout.launcher(program)).directory(directory.toFile());
         command.command().addAll(List.of(words.split(" ", -1)));
-        command.environment()
-                .put("HA_CONFIG", directory.resolve("m1/hactl.yaml").toString());
+        command.environment().put("HA_CONFIG", directory.resolve(hactlSettings).toString());
         return CommandOutput.run(command);
     }
 }
