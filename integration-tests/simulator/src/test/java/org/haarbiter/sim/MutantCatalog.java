@@ -184,8 +184,8 @@ final class MutantCatalog {
                     "restored masters ignore an agent whose epoch stamp is ahead of the log",
                     InvariantChecker.EPOCH_REUSED,
                     master("observed/EpochReports"),
-                    "if (!group.issued(agent.newestDecision(group))) {",
-                    "if (agent.stamp.epoch() < 0) {"),
+                    "return !group.issued(newestDecision(group));",
+                    "return false;"),
             mutant(
                     ExtraFaults.RESTORED_MASTERS,
                     "restored masters act before enough agents have reported",

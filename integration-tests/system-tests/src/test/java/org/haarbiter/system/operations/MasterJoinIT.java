@@ -197,8 +197,10 @@ class MasterJoinIT {
                 .until(() -> run("hactl", "token list", "eve.yaml").exitCode() == 0);
         Files.writeString(tokens, "");
         Polling.await("the token to be rejected", TIMEOUT)
-                .untilAsserted(() ->
-                        assertThat(run("hactl", "token list", "eve.yaml").err()).contains("token"));
+                .until(() -> run("hactl", "token list", "eve.yaml").exitCode() != 0);
+        assertThat(run("hactl", "status").out())
+                .contains("orders")
+                .doesNotContain("STAMP_NOT_VERIFIED", "MEMBER_NOT_ACCEPTED");
         awaitWrite(21);
     }
 
