@@ -394,7 +394,7 @@ public final class AgentCore {
         }
         goal = newGoal;
         prober.onGoal(newGoal, nowNanos);
-        if (newGoal.stamp().isAfter(stamp)) {
+        if (newGoal.stamp().replaces(stamp)) {
             stamp = newGoal.stamp();
         }
         if (newGoal.role() == TargetRole.DRAINED || newGoal.role() == TargetRole.KILLED) {

@@ -52,6 +52,16 @@ public record EpochStamp(
         return epoch > other.epoch || (epoch == other.epoch && revision > other.revision);
     }
 
+    /** True if this is the other stamp with a new signature, as after the masters got another secret. */
+    public boolean isSignedAgain(EpochStamp other) {
+        return !signature.isEmpty() && !signature.equals(other.signature) && equals(other.withSignature(signature));
+    }
+
+    /** True if an agent that has the other stamp must store this one instead. */
+    public boolean replaces(EpochStamp other) {
+        return isAfter(other) || isSignedAgain(other);
+    }
+
     /** The decision, for operators. */
     public String describe() {
         if (releasedEpoch > 0) {

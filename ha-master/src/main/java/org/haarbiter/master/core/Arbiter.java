@@ -27,6 +27,7 @@ import org.haarbiter.master.core.observed.RuleSettings;
 import org.haarbiter.master.core.observed.SwitchLimiter;
 import org.haarbiter.master.core.rules.CommandOutcome;
 import org.haarbiter.master.core.rules.Explanation;
+import org.haarbiter.master.core.rules.Readiness;
 import org.haarbiter.master.core.rules.Rule;
 import org.haarbiter.master.core.rules.Verdict;
 import org.haarbiter.master.core.state.AuditEvent;
@@ -163,7 +164,7 @@ public final class Arbiter {
         Group group = tracker.group();
         // Positions of different engines cannot be compared. Before adoption, the adoption rule reports a mismatch.
         return group == null || group.protocol() == report.protocol()
-                ? tracker.recordHeartbeat(heartbeat, arrivedNanos, liveness.listeningSinceNanos())
+                ? tracker.recordHeartbeat(state, heartbeat, arrivedNanos, liveness.listeningSinceNanos())
                 : Problem.warning(
                                 ProblemCode.ENGINE_MISMATCH,
                                 "The member's engine is " + describeEngine(report.engine(), report.protocol())
@@ -552,6 +553,27 @@ public final class Arbiter {
     public SortedMap<String, ReceivedReport> reportsOf(String group) {
         GroupTracker tracker = trackers.get(group);
         return tracker == null ? Collections.emptySortedMap() : tracker.reports();
+    }
+
+    /**
+     * The reports by which clients may be directed in a group that is not adopted. If these masters have released or lost it, a new name
+     * has no say, because a join token is enough to get one.
+     */
+    public SortedMap<String, ReceivedReport> reportsOfKnownMembers(String group) {
+        TreeMap<String, ReceivedReport> reports = new TreeMap<>(reportsOf(group));
+        GroupTracker tracker = trackers.get(group);
+        Group released = state.releasedGroup(group);
+        if (released != null && settings.stamps().isEnabled()) {
+            reports.keySet().retainAll(released.members().keySet());
+        } else if (tracker != null) {
+            reports.keySet().removeAll(tracker.epochs().outsiders());
+        }
+        return reports;
+    }
+
+    /** Whether an adopted group could fail over now; null if a report has caused an {@linkplain #takeErrors error}. */
+    public @Nullable Readiness readiness(String group, long nowNanos, long timestampMillis) {
+        return errorIsolation.runIsolated(group, () -> Readiness.of(snapshot(group, nowNanos, timestampMillis)));
     }
 
     /** Describes the recent report of each node of a clustered member; empty if the member is a single server. */

@@ -7,6 +7,7 @@ import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.common.model.MemberReport;
@@ -41,6 +42,7 @@ import org.haarbiter.master.core.state.MemberEntries;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.ServingMembers;
 import org.haarbiter.master.core.state.SwitchEntries;
+import org.haarbiter.master.core.state.Transition;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -166,7 +168,7 @@ final class GroupTracker {
      * @return the reason why the heartbeat is rejected; null if it is accepted or deferred
      */
     @Nullable
-    Problem recordHeartbeat(Heartbeat heartbeat, long arrivedNanos, long listeningSinceNanos) {
+    Problem recordHeartbeat(ClusterState state, Heartbeat heartbeat, long arrivedNanos, long listeningSinceNanos) {
         MemberReport report = heartbeat.report();
         if (adopted != null
                 && adopted.isForeign(
@@ -179,6 +181,16 @@ final class GroupTracker {
                     .withSubject(report.member());
         }
         if (adopted != null && !isAdmitted(adopted, report)) {
+            EpochStamp stamp = report.agentStatus().stamp();
+            // It may have joined after the backup of masters without a secret, and be the primary by now.
+            if (stamp.groupId() == adopted.stamp().groupId()
+                    && !adopted.issued(stamp)
+                    && epochs.record(heartbeat, arrivedNanos, heartbeatTimeoutNanos)) {
+                backoff.reset();
+            }
+            return unaccepted.record(report, arrivedNanos);
+        }
+        if (!isPlanned(state, report.member())) {
             return unaccepted.record(report, arrivedNanos);
         }
         if (preview != null && arrivedNanos - previewRequestedNanos > PREVIEW_NANOS) {
@@ -256,6 +268,14 @@ final class GroupTracker {
                 || group.isAccepted(report.member())
                 || (!group.issued(report.agentStatus().stamp())
                         && settings.stamps().isAuthentic(report));
+    }
+
+    /** False if an adoption is in progress, and this name was not in the plan that the admin has confirmed. */
+    private boolean isPlanned(ClusterState state, String member) {
+        Transition transition = adopted == null && settings.stamps().isEnabled() ? state.runningTransition(name) : null;
+        return transition == null
+                || transition.purpose() != Purpose.ADOPTION
+                || transition.request().members().contains(member);
     }
 
     /** A master also receives heartbeats before it has applied the adoption, or the removal of a member. */
@@ -366,27 +386,25 @@ final class GroupTracker {
     }
 
     /** Drops the agents outside the group that have not reported since this time. */
-    void expireAgents(long beforeNanos) {
+    void expireAgents(ClusterState state, long beforeNanos) {
         unconnected.expireBefore(beforeNanos);
         unaccepted.expireBefore(beforeNanos);
-        if (adopted == null && settings.stamps().isEnabled()) {
-            expireUnverified(beforeNanos);
+        if (adopted != null || !settings.stamps().isEnabled()) {
+            return;
+        }
+        // An outsider blocks the adoption of a group that these masters have lost, but only while it reports.
+        SortedSet<String> outsiders = epochs.outsiders();
+        for (String member : epochs.stamps().keySet()) {
+            if (!isPlanned(state, member) || (outsiders.contains(member) && !hasReportedSince(member, beforeNanos))) {
+                forget(member);
+            }
         }
     }
 
-    /** A name that cannot prove its membership blocks the adoption of a group that these masters have lost, but only while it reports. */
-    private void expireUnverified(long beforeNanos) {
-        SortedSet<String> unverified = epochs.withoutAuthenticStamp();
-        if (unverified.size() < epochs.stamps().size()) {
-            for (String member : unverified) {
-                ReceivedReport lastReport = reports.get(member);
-                if (lastReport == null
-                        ? !unconnected.reportsSince(beforeNanos).containsKey(member)
-                        : lastReport.arrivedNanos() < beforeNanos) {
-                    forget(member);
-                }
-            }
-        }
+    private boolean hasReportedSince(String member, long nanos) {
+        ReceivedReport lastReport = reports.get(member);
+        return (lastReport != null && lastReport.arrivedNanos() >= nanos)
+                || unconnected.reportsSince(nanos).containsKey(member);
     }
 
     /** True if an agent has reported, whether or not it reached its server. */
@@ -481,6 +499,10 @@ final class GroupTracker {
             heartbeatFilter = new HeartbeatFilter();
             epochs = new EpochReports(settings.stamps());
             clearReports();
+        }
+        if (previous == null) {
+            // Positions of different engines cannot be compared, and only an adopted group rejects such reports.
+            reports.values().removeIf(lastReport -> lastReport.report().protocol() != group.protocol());
         }
         if (settings.stamps().isEnabled()) {
             forgetUnaccepted(group);

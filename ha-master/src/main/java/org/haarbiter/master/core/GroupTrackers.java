@@ -66,7 +66,7 @@ final class GroupTrackers {
         long heartbeatTimeoutNanos = Nanos.ofMillis(settings.heartbeatTimeoutMillis());
         boolean listenedLongEnough = nowNanos - listeningSinceNanos >= EXPIRY_NANOS;
         trackers.values().removeIf(tracker -> {
-            tracker.expireAgents(nowNanos - 2 * heartbeatTimeoutNanos);
+            tracker.expireAgents(state, nowNanos - 2 * heartbeatTimeoutNanos);
             if (tracker.group() != null) {
                 return false;
             }

@@ -71,6 +71,9 @@ final class MasterMetrics {
     private long lastUpdateNanos = Long.MIN_VALUE;
     private final Map<String, Long> readinessNanos = new HashMap<>();
 
+    /** The site label of each series of {@link #memberUp}, by group and member. */
+    private final Map<String, String> memberSites = new HashMap<>();
+
     MasterMetrics(CollectorRegistry registry) {
         leader = Gauge.build("ha_master_leader", "1 if this master is the leader, otherwise 0")
                 .register(registry);
@@ -205,6 +208,7 @@ final class MasterMetrics {
         if (!isLeader) {
             groups.clear();
             memberUp.clear();
+            memberSites.clear();
             memberDowntime.clear();
             writable.clear();
             candidates.clear();
@@ -314,18 +318,17 @@ final class MasterMetrics {
                 if (up && group != null) {
                     primaryWritable |= isWritablePrimary(group, member.report());
                 }
-                memberUp.labels(name, member.report().member(), member.report().site())
-                        .set(up ? 1 : 0);
+                setMemberUp(member.report(), up);
             }
             if (group != null) {
                 writable.labels(name).set(primaryWritable ? 1 : 0);
             }
             if (group != null && isReadinessDue(name, nowNanos)) {
-                Readiness readiness = Readiness.of(arbiter.snapshot(name, nowNanos, timestampMillis));
+                Readiness readiness = arbiter.readiness(name, nowNanos, timestampMillis);
                 candidates
                         .labels(name)
                         .set(
-                                readiness.firstBlocker() == null
+                                readiness != null && readiness.firstBlocker() == null
                                         ? readiness.candidates().size()
                                         : 0);
             }
@@ -338,6 +341,15 @@ final class MasterMetrics {
             lastCountNanos = nowNanos;
             countGroups(arbiter, nowNanos, timestampMillis);
         }
+    }
+
+    /** Keeps one series per member, because an agent can report another site with each heartbeat. */
+    private void setMemberUp(MemberReport report, boolean up) {
+        String lastSite = memberSites.put(report.group() + "/" + report.member(), report.site());
+        if (lastSite != null && !lastSite.equals(report.site())) {
+            memberUp.remove(report.group(), report.member(), lastSite);
+        }
+        memberUp.labels(report.group(), report.member(), report.site()).set(up ? 1 : 0);
     }
 
     private boolean isReadinessDue(String group, long nowNanos) {

@@ -336,7 +336,7 @@ public final class MasterNode implements AutoCloseable {
         Path file = tls.key().resolveSibling(CertificateAuthority.SECRET_FILE);
         if (Files.notExists(file)) {
             LOG.warn(
-                    "{} does not exist: after a restore, each group that has changed since the backup will wait for an operator",
+                    "{} does not exist: after a restore, each group that has changed since the backup will wait for an operator, and a compromised replica can have its primary fenced",
                     file);
             return StampAuthenticator.WITHOUT_SECRET;
         }

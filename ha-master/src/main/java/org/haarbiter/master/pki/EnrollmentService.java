@@ -281,10 +281,7 @@ public final class EnrollmentService {
     private void record(Holder holder, String token, InetAddress source) throws JoinRejectedException {
         String conflict = EnrollmentEntries.CertificateIssued.rejection(loop.state(), holder, token);
         require(conflict == null, 409, String.valueOf(conflict));
-        Token used = state().tokens().get(token);
-        Group group = loop.state().group(holder.group());
-        boolean accepts = used != null && !used.member().isEmpty() && group != null && !group.isAccepted(holder.name());
-        if (!isRecorded(holder) || accepts) {
+        if (!isRecorded(holder) || EnrollmentEntries.CertificateIssued.acceptingGroup(loop.state(), token) != null) {
             await(loop.commit(
                     millis -> new EnrollmentEntries.CertificateIssued(holder, token, source.getHostAddress(), millis)));
             require(isRecorded(holder), 503, "a concurrent request has changed " + holder.label() + " or its token");

@@ -98,10 +98,8 @@ public final class SentinelGroups implements SentinelCommandHandler.GroupSource 
         for (Group group : arbiter.state().groups().values()) {
             if (SentinelGroup.isMonitored(group)) {
                 newReports.put(group.name(), new TreeMap<>(arbiter.reportsOf(group.name())));
-                String blocker = evaluate
-                        ? Readiness.of(arbiter.snapshot(group.name(), nowNanos, timestampMillis))
-                                .firstBlocker()
-                        : failoverBlockers.get(group.name());
+                Readiness readiness = evaluate ? arbiter.readiness(group.name(), nowNanos, timestampMillis) : null;
+                String blocker = readiness != null ? readiness.firstBlocker() : failoverBlockers.get(group.name());
                 if (blocker != null) {
                     newBlockers.put(group.name(), blocker);
                 }
@@ -116,7 +114,7 @@ public final class SentinelGroups implements SentinelCommandHandler.GroupSource 
         List<String> observed = reportingGroups.stream()
                 .filter(name -> arbiter.state().group(name) == null)
                 .toList();
-        observed.forEach(name -> newReports.put(name, new TreeMap<>(arbiter.reportsOf(name))));
+        observed.forEach(name -> newReports.put(name, arbiter.reportsOfKnownMembers(name)));
         reports = newReports;
         failoverBlockers = newBlockers;
         for (String name : observed) {

@@ -25,6 +25,7 @@ import org.haarbiter.master.core.observed.Leadership;
 import org.haarbiter.master.core.observed.MassFailureSettings;
 import org.haarbiter.master.core.observed.QuorumLossPolicy;
 import org.haarbiter.master.core.observed.RuleSettings;
+import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.QuorumTopology;
 import org.junit.jupiter.api.Test;
@@ -96,7 +97,7 @@ class HeartbeatResponderTest {
     void heartbeatsThatAnErrorDiscardsDoNotCountAsMissed() {
         GroupTrackers trackers = new GroupTrackers(arbiter.settings());
         GroupTracker tracker = trackers.getOrCreate("g");
-        tracker.recordHeartbeat(new Heartbeat(1, 1, 0, report("a", "process")), 900, 0);
+        tracker.recordHeartbeat(ClusterState.empty(), new Heartbeat(1, 1, 0, report("a", "process")), 900, 0);
 
         new GroupErrorIsolation(trackers).runIsolated("g", () -> {
             throw new IllegalStateException("another member's report is invalid");

@@ -9,13 +9,20 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.StampAuthenticator;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.scenario.ScenarioLine;
 import org.haarbiter.master.codec.StateCodec;
+import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.HeartbeatResponder;
+import org.haarbiter.master.core.enrollment.Enrollments;
 import org.haarbiter.master.core.observed.PeerLivenessReport.MemberName;
+import org.haarbiter.master.core.observed.RuleSettings;
+import org.haarbiter.master.core.state.EnrollmentEntries;
 import org.haarbiter.master.core.state.LogEntry;
+import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.MemberEntries;
+import org.haarbiter.master.core.state.MembershipStatus;
 import org.haarbiter.master.core.state.Phase;
 import org.junit.jupiter.api.Test;
 
@@ -119,6 +126,65 @@ class CompromisedAgentTest extends TenGroupFixture {
         assertThat(Objects.requireNonNull(state.group("cache")).phase())
                 .as("%s", arbiter.explain("cache", nanos(), nowMillis))
                 .isInstanceOf(Phase.Electing.class);
+    }
+
+    @Test
+    void memberTokenDoesNotUndoRemoval() {
+        Enrollments.Holder holder = new Enrollments.Holder("g0", "d", List.of("key"), List.of("d"), 9, null);
+        apply(new EnrollmentEntries.TokenCreated(
+                new Enrollments.Token("t", "00", "g0", "d", List.of(), 1, 9, "ann"), "test", 0));
+        apply(new EnrollmentEntries.CertificateIssued(holder, "t", "d", 0));
+        assertThat(Objects.requireNonNull(state.group("g0")).isAccepted("d")).isTrue();
+        Member member =
+                new Member("d", "north", ScenarioAgent.address("d"), "id-d", true, MembershipStatus.IN_SYNC, null);
+        apply(MemberEntries.MemberJoined.of("g0", 1, member, "test", 0));
+        apply(new MemberEntries.MemberRemoved("g0", 1, "d", "", "ann", "test", 0));
+
+        apply(new EnrollmentEntries.CertificateIssued(holder, "t", "d", 0));
+
+        assertThat(Objects.requireNonNull(state.group("g0")).isAccepted("d")).isFalse();
+    }
+
+    @Test
+    void newNameHasNoSayInWhereClientsOfLostGroupGo() {
+        RuleSettings signing = new RuleSettings(
+                TIMEOUT_MILLIS,
+                2_000,
+                10,
+                300,
+                settings.waits(),
+                settings.policies(),
+                settings.onQuorumLoss(),
+                MASS_FAILURE,
+                settings.cooldown(),
+                10_000,
+                settings.hooks(),
+                settings.rebuilds(),
+                StampAuthenticator.of("secret"));
+        arbiter = new Arbiter(signing, MASTERS, nanos());
+        arbiter.onApplied(state, nanos());
+        arbiter.onLeaderStarted(2, nanos());
+        advance(500);
+
+        arbiter = new Arbiter(signing, MASTERS, nanos());
+        agents.put(new MemberName("g0", "x1"), new ScenarioAgent("g0", "x1"));
+        deliverHeartbeats();
+
+        assertThat(arbiter.reportsOf("g0")).containsKey("x1");
+        assertThat(arbiter.reportsOfKnownMembers("g0")).containsOnlyKeys("a", "b", "c");
+    }
+
+    @Test
+    void reportOfAnotherEngineDoesNotSurviveTheLogsReplay() {
+        arbiter = new Arbiter(settings, MASTERS, nanos());
+        ScenarioAgent attacker = agent(new MemberName("g0", "c"));
+        attacker.set(LINE, "engine", "redis");
+        attacker.set(LINE, "received", "a1:100");
+        deliverHeartbeats();
+
+        arbiter.onApplied(state, nanos());
+
+        assertThat(arbiter.reportsOf("g0")).containsOnlyKeys("a", "b");
     }
 
     @Test

@@ -452,7 +452,7 @@ final class ScenarioAgent {
         }
         acceptedTerm = goal.term();
         acceptedEpoch = goal.released() ? acceptedEpoch : goal.epoch();
-        stamp = goal.stamp().isAfter(stamp) ? goal.stamp() : stamp;
+        stamp = !goal.released() && goal.stamp().replaces(stamp) ? goal.stamp() : stamp;
         leasePeers = goal.peers().names();
         respondedSequence = sequence;
     }

@@ -66,8 +66,8 @@ final class MutantCatalog {
                     "a replica's unverified stamp counts although the primary contradicts it",
                     LyingAgentSimulation.INVARIANT,
                     master("observed/EpochReports"),
-                    "ahead.removeIf(agent -> !agent.isAuthentic(group));",
-                    ""),
+                    "if (confirmed && secretKnown &&",
+                    "if (false &&"),
             mutant(
                     SeedRange.LYING_AGENT,
                     "a new name takes part before an admin has accepted it",

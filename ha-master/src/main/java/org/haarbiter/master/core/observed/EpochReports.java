@@ -1,6 +1,7 @@
 package org.haarbiter.master.core.observed;
 
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.SortedMap;
 import java.util.SortedSet;
@@ -40,9 +41,6 @@ public final class EpochReports {
         /** The newest release that the agent has reported, as a decision at the release's epoch. */
         private EpochStamp release = EpochStamp.NONE;
 
-        /** The stamp of the latest heartbeat, which is older than {@link #stamp} after the agent's state was deleted. */
-        private EpochStamp latest = EpochStamp.NONE;
-
         private boolean stampAuthentic;
         private boolean releaseAuthentic;
         private long probedAfterSequence = -1;
@@ -70,6 +68,16 @@ public final class EpochReports {
 
         private boolean isReleaseNewest(Group group) {
             return isReleasedAfter(group) && release.isAfter(stamp);
+        }
+
+        /** A forged stamp must not outlive the agent's recovery, or it would block the group once that member is promoted. */
+        void dropClaimsAbove(EpochStamp reported) {
+            if (!stampAuthentic && stamp.isAfter(reported)) {
+                stamp = EpochStamp.NONE;
+            }
+            if (!releaseAuthentic && release.epoch() > reported.releasedEpoch()) {
+                release = EpochStamp.NONE;
+            }
         }
 
         boolean isAheadOf(Group group) {
@@ -106,6 +114,13 @@ public final class EpochReports {
                 agents.touch(memberReport.member(), memberReport.agentName(), () -> new AgentStamp(memberReport));
         EpochStamp stamp = memberReport.agentStatus().stamp();
         long releasedEpoch = stamp.releasedEpoch();
+        if (confirmed) {
+            agent.dropClaimsAbove(stamp);
+        }
+        if (!agent.stampAuthentic && stamp.isSignedAgain(agent.stamp)) {
+            agent.stamp = stamp;
+            agent.stampAuthentic = authenticator.isAuthentic(memberReport);
+        }
         long knownRelease = stamp.groupId() == agent.release.groupId() ? agent.release.epoch() : 0;
         boolean newer = false;
         if (stamp.isAfter(agent.stamp) || releasedEpoch > knownRelease) {
@@ -129,7 +144,7 @@ public final class EpochReports {
             agent.changedNanos = arrivedNanos;
         }
         agent.arrivedNanos = arrivedNanos;
-        agent.latest = stamp;
+
         agent.role = ServerRole.of(memberReport);
         return newer;
     }
@@ -263,13 +278,10 @@ public final class EpochReports {
         return membersOf(agentsAheadOfLog(group).stream().filter(agent -> !agent.isAuthentic(group)));
     }
 
-    /** The members that still report a stamp which is missing from the log, and is ignored because the primary contradicts it. */
+    /** The members whose stamp is missing from the log, and is ignored because it must be forged. */
     public SortedSet<String> ignored(Group group) {
         List<AgentStamp> counted = agentsAheadOfLog(group);
-        return membersOf(agents.values().stream()
-                .filter(agent -> agent.isAheadOf(group)
-                        && !counted.contains(agent)
-                        && (!group.issued(agent.latest) || agent.latest.releasedEpoch() > group.epoch())));
+        return membersOf(agents.values().stream().filter(agent -> agent.isAheadOf(group) && !counted.contains(agent)));
     }
 
     /** The members that have reported, and cannot prove with a stamp that these masters have managed them. */
@@ -281,6 +293,23 @@ public final class EpochReports {
             }
         });
         return members;
+    }
+
+    /** As {@link #withoutAuthenticStamp}, but empty if no member has one, as when the masters have another secret or none. */
+    public SortedSet<String> outsiders() {
+        return isSecretKnown() ? withoutAuthenticStamp() : Collections.emptySortedSet();
+    }
+
+    /** The newest stamp of a member that is not one of the {@link #outsiders}; {@link EpochStamp#NONE} if there is none. */
+    public EpochStamp newestOfMembers() {
+        SortedMap<String, EpochStamp> stamps = stamps();
+        stamps.keySet().removeAll(outsiders());
+        return newest(stamps);
+    }
+
+    /** True if this group was managed with this secret, so that the stamps of honest members can be verified. */
+    private boolean isSecretKnown() {
+        return agents.values().stream().anyMatch(agent -> agent.stampAuthentic);
     }
 
     /** True if the member has an authentic stamp that is missing from the log: it may have joined after the backup. */
@@ -299,8 +328,9 @@ public final class EpochReports {
     }
 
     /**
-     * An unverifiable stamp may be forged, or come from masters with another secret or none. It counts until the log is
-     * confirmed, and while the primary is ahead of the log too. Otherwise one replica could stop all decisions, and have the primary fenced.
+     * An unverified stamp may be forged, or come from masters with another secret or none. To ignore an honest one could
+     * leave two writers, and to count a forged one lets a replica have the primary fenced. So a member's stamp is ignored
+     * only if the log is confirmed, other members' stamps verify, and it is the only such stamp and not the primary's.
      */
     private List<AgentStamp> agentsAheadOfLog(Group group) {
         List<AgentStamp> ahead = new ArrayList<>();
@@ -309,7 +339,14 @@ public final class EpochReports {
                 ahead.add(agent);
             }
         });
-        if (confirmed && !ahead.isEmpty() && ahead.stream().noneMatch(agent -> agent.member.equals(group.primary()))) {
+        if (ahead.isEmpty()) {
+            return ahead;
+        }
+        boolean secretKnown = isSecretKnown();
+        ahead.removeIf(
+                agent -> (confirmed || secretKnown) && !agent.isAuthentic(group) && !group.isAccepted(agent.member));
+        SortedSet<String> unverified = membersOf(ahead.stream().filter(agent -> !agent.isAuthentic(group)));
+        if (confirmed && secretKnown && unverified.size() == 1 && !unverified.contains(group.primary())) {
             ahead.removeIf(agent -> !agent.isAuthentic(group));
         }
         return ahead;

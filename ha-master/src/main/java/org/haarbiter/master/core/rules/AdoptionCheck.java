@@ -156,15 +156,13 @@ public final class AdoptionCheck {
             }
         }
         SortedSet<String> unverified = snapshot.epochs().withoutAuthenticStamp();
-        if (requester == null
-                && snapshot.registered() == null
-                && !unverified.isEmpty()
-                && TransitionEffects.wasAdoptedSince(snapshot)) {
+        boolean recovering = requester == null && snapshot.registered() == null && snapshot.isAlreadyManaged();
+        if (recovering && !unverified.isEmpty()) {
             return new Block(
-                    "not adopted: the agents report decisions that are missing from the log, and the masters cannot verify that they have managed "
+                    "not adopted: its agents were managed before, and the masters cannot verify that they have managed "
                             + String.join(", ", unverified),
                     new Remedy(
-                            "Stop every agent that does not belong to the group, and revoke its certificate. If the others belong to it, name the member with the newest data: 'hactl promote "
+                            "Stop every agent that does not belong to the group, and revoke its certificate. If they all belong to it, name the member with the newest data: 'hactl promote "
                                     + snapshot.name() + " MEMBER --reason ...'.",
                             ""));
         }
@@ -217,6 +215,18 @@ public final class AdoptionCheck {
         String staleReason = staleReason(snapshot, root);
         if (staleReason != null) {
             return new Block("not adopted: " + staleReason, namePrimaryRemedy(snapshot));
+        }
+        EpochStamp newest = snapshot.epochs().newestOfMembers();
+        if (recovering
+                && snapshot.settings().stamps().isEnabled()
+                && TransitionEffects.wasAdoptedSince(snapshot)
+                && !root.report().protocol().electsPrimary()
+                && !newest.primary().equals(root.report().member())) {
+            // Any member of an Elasticsearch group is the root if it claims to be writable.
+            return new Block(
+                    "not adopted: " + root.report().member() + " acts as the primary, but the agents know "
+                            + newest.describe(),
+                    namePrimaryRemedy(snapshot));
         }
         List<Problem> blockers = requester == null ? root.report().checks().blockers() : lastingBlockers(root.report());
         if (!blockers.isEmpty()) {
@@ -272,7 +282,14 @@ public final class AdoptionCheck {
     }
 
     private static Remedy namePrimaryRemedy(GroupSnapshot snapshot) {
-        String primary = EpochReports.newest(snapshot.epochs().stamps()).primary();
+        String primary = snapshot.epochs().newestOfMembers().primary();
+        if (snapshot.epochs().withoutAuthenticStamp().contains(primary)) {
+            // An attacker may have chosen that name.
+            return new Remedy(
+                    "Name the member with the newest data: 'hactl promote " + snapshot.name()
+                            + " MEMBER --reason ...'.",
+                    "");
+        }
         if (primary.isEmpty()) {
             return RecoveryAdvice.manualAdoption(snapshot, "", "To name the primary");
         }
@@ -286,7 +303,7 @@ public final class AdoptionCheck {
     public static @Nullable String staleReason(GroupSnapshot snapshot, ReceivedReport member) {
         Group group = snapshot.group();
         EpochReports epochs = snapshot.epochs();
-        EpochStamp newest = EpochReports.newest(group == null ? epochs.stamps() : epochs.unknownTo(group));
+        EpochStamp newest = group == null ? epochs.newestOfMembers() : EpochReports.newest(epochs.unknownTo(group));
         GroupTombstone tombstone = snapshot.tombstone();
         String name = member.report().member();
         return member.report().writable()
@@ -345,7 +362,7 @@ public final class AdoptionCheck {
         long primaryGroupId = primary.agentStatus().stamp().groupId();
         return primaryGroupId != 0
                 ? primaryGroupId
-                : EpochReports.newest(snapshot.epochs().stamps()).groupId();
+                : snapshot.epochs().newestOfMembers().groupId();
     }
 
     public static Fire adopt(
@@ -377,9 +394,16 @@ public final class AdoptionCheck {
                                     MembershipStatus.OUT_OF_SYNC,
                                     null)));
         }
+        // When an operator names the primary of a group that the masters have lost, the outsiders wait for an admin.
+        boolean lost = outdated == null
+                && snapshot.state().runningTransition(snapshot.name()) == null
+                && TransitionEffects.wasAdoptedSince(snapshot);
+        SortedSet<String> outsiders = lost ? snapshot.epochs().outsiders() : new TreeSet<>();
         for (ReceivedReport lastReport : snapshot.reports().values()) {
             MemberReport report = lastReport.report();
-
+            if (outsiders.contains(report.member()) && !report.member().equals(primary.member())) {
+                continue;
+            }
             // A replica of the primary may have sent acks, and counts even while it is down. Other members join once
             // they are fenced and their history is known: a former writer may have commits that are still waiting, and
             // may still have the new primary as its configured source.

@@ -283,7 +283,8 @@ public final class ShardRules {
             Member logged = group.members().get(report.member());
             boolean changed = logged == null
                     || logged.status() != MembershipStatus.IN_SYNC
-                    || logged.electable() != report.electable();
+                    || (logged.electable() != report.electable()
+                            && (logged.electable() || MembershipRules.backoffReason(snapshot, logged.name()) == null));
             if (changed
                     && group.phase() instanceof Phase.Steady
                     && ShardElections.isReplicaOfPrimary(snapshot, lastReport)

@@ -68,6 +68,15 @@ public final class EnrollmentEntries {
     public record CertificateIssued(Enrollments.Holder holder, String token, String source, long timestampMillis)
             implements AtAnyEpoch {
 
+        /** The group in which a use of this token accepts a member; null for none. A token accepts once, so it cannot undo a removal. */
+        public static @Nullable Group acceptingGroup(ClusterState state, String tokenId) {
+            Enrollments.Token token = state.enrollments().tokens().get(tokenId);
+            if (token == null || token.member().isEmpty() || token.usesLeft() <= 0) {
+                return null;
+            }
+            return state.group(token.group());
+        }
+
         /** Why this holder must not get a certificate with the token of this ID, or by a renewal if that is empty; null if it may. */
         public static @Nullable String rejection(ClusterState state, Enrollments.Holder holder, String tokenId) {
             Enrollments enrollments = state.enrollments();
@@ -109,10 +118,11 @@ public final class EnrollmentEntries {
                 return state;
             }
             Enrollments.Token used = before.tokens().get(token);
-            Enrollments after = used == null || before.hasKeyOf(holder)
+            Group group = acceptingGroup(state, token);
+            Enrollments after = used == null || (before.hasKeyOf(holder) && group == null)
                     ? before
                     : before.withTokens(ClusterState.persistent(before.tokens()).plus(token, used.used()));
-            Group group = used == null || used.member().isEmpty() ? null : state.group(holder.group());
+
             String text = holder.label() + " at " + String.join(", ", holder.hosts()) + " has a certificate until "
                     + Instant.ofEpochMilli(holder.expiresAtMillis())
                     + (group == null ? "" : ", and is accepted as a member");
