@@ -26,10 +26,12 @@ public final class StampAuthenticator {
 
     private final boolean enabled;
     private final @Nullable SecretKeySpec key;
+    private final String secretId;
 
     private StampAuthenticator(boolean enabled, @Nullable SecretKeySpec key) {
         this.enabled = enabled;
         this.key = key;
+        this.secretId = key == null ? "" : hmac(key, "secret id");
     }
 
     /** An authenticator with this secret, which must not be empty. */
@@ -40,6 +42,11 @@ public final class StampAuthenticator {
     /** True if the masters authenticate agents, and so can also tell a member from a name that no admin has accepted. */
     public boolean isEnabled() {
         return enabled;
+    }
+
+    /** Identifies the secret without revealing it; empty if there is none. */
+    public String secretId() {
+        return secretId;
     }
 
     /** The goal with a signed stamp for the member that sent this report. The goal of a release gets the stamp of the release. */
@@ -65,17 +72,22 @@ public final class StampAuthenticator {
 
     private static String signature(SecretKeySpec key, MemberReport member, EpochStamp stamp) {
         // Names contain no space. The first word separates this use of the secret from the others.
-        String text = String.join(
-                " ",
-                "stamp",
-                member.group(),
-                member.member(),
-                Long.toString(stamp.groupId()),
-                Long.toString(stamp.epoch()),
-                Long.toString(stamp.revision()),
-                Long.toString(stamp.token()),
-                Long.toString(stamp.releasedEpoch()),
-                stamp.primary());
+        return hmac(
+                key,
+                String.join(
+                        " ",
+                        "stamp",
+                        member.group(),
+                        member.member(),
+                        Long.toString(stamp.groupId()),
+                        Long.toString(stamp.epoch()),
+                        Long.toString(stamp.revision()),
+                        Long.toString(stamp.token()),
+                        Long.toString(stamp.releasedEpoch()),
+                        stamp.primary()));
+    }
+
+    private static String hmac(SecretKeySpec key, String text) {
         try {
             Mac mac = Mac.getInstance(ALGORITHM);
             mac.init(key);

@@ -560,15 +560,24 @@ public final class Arbiter {
      * has no say, because a join token is enough to get one.
      */
     public SortedMap<String, ReceivedReport> reportsOfKnownMembers(String group) {
-        TreeMap<String, ReceivedReport> reports = new TreeMap<>(reportsOf(group));
+        SortedMap<String, ReceivedReport> all = reportsOf(group);
+        TreeMap<String, ReceivedReport> known = new TreeMap<>(all);
         GroupTracker tracker = trackers.get(group);
         Group released = state.releasedGroup(group);
-        if (released != null && settings.stamps().isEnabled()) {
-            reports.keySet().retainAll(released.members().keySet());
-        } else if (tracker != null) {
-            reports.keySet().removeAll(tracker.epochs().outsiders());
+        if (tracker != null && tracker.epochs().provesEpochAbove(state.lastEpochOf(group), null)) {
+            known.keySet().removeAll(tracker.epochs().outsiders());
+        } else if (released != null && settings.stamps().isEnabled()) {
+            known.keySet().retainAll(released.members().keySet());
         }
-        return reports;
+        // Another tool may have promoted a new server. Its replicas vouch for it.
+        List<MemberReport> voters =
+                known.values().stream().map(ReceivedReport::report).toList();
+        all.forEach((member, last) -> {
+            if (voters.stream().anyMatch(voter -> last.report().address().equals(voter.source()))) {
+                known.put(member, last);
+            }
+        });
+        return known;
     }
 
     /** Whether an adopted group could fail over now; null if a report has caused an {@linkplain #takeErrors error}. */

@@ -190,7 +190,10 @@ final class GroupTracker {
             }
             return unaccepted.record(report, arrivedNanos);
         }
-        if (!isPlanned(state, report.member())) {
+        // After a restore to the middle of an adoption, a signed stamp shows a member that was accepted later.
+        if (!isPlanned(state, report.member())
+                && !(report.agentStatus().stamp().epoch() > state.lastEpochOf(name)
+                        && settings.stamps().isAuthentic(report))) {
             return unaccepted.record(report, arrivedNanos);
         }
         if (preview != null && arrivedNanos - previewRequestedNanos > PREVIEW_NANOS) {
@@ -281,9 +284,14 @@ final class GroupTracker {
     /** A master also receives heartbeats before it has applied the adoption, or the removal of a member. */
     private void forgetUnaccepted(Group group) {
         for (String member : epochs.stamps().keySet()) {
-            if (!group.isAccepted(member) && !epochs.hasJoinedSince(group, member)) {
-                forget(member);
+            if (group.isAccepted(member) || epochs.hasJoinedSince(group, member)) {
+                continue;
             }
+            if (!epochs.isAhead(group, member)) {
+                epochs.forget(member);
+            }
+            unconnected.forget(member);
+            forgetReport(member);
         }
     }
 
@@ -395,7 +403,8 @@ final class GroupTracker {
         // An outsider blocks the adoption of a group that these masters have lost, but only while it reports.
         SortedSet<String> outsiders = epochs.outsiders();
         for (String member : epochs.stamps().keySet()) {
-            if (!isPlanned(state, member) || (outsiders.contains(member) && !hasReportedSince(member, beforeNanos))) {
+            if ((!isPlanned(state, member) && !epochs.provesEpochAbove(state.lastEpochOf(name), member))
+                    || (outsiders.contains(member) && !hasReportedSince(member, beforeNanos))) {
                 forget(member);
             }
         }

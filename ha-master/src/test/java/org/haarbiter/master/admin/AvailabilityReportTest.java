@@ -60,6 +60,7 @@ class AvailabilityReportTest {
                         0,
                         0,
                         0,
+                        "",
                         "x",
                         "x",
                         0)

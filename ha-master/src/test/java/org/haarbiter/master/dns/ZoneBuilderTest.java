@@ -77,6 +77,7 @@ class ZoneBuilderTest {
                 0,
                 0,
                 0,
+                "",
                 "rule ADOPT",
                 "they follow",
                 1));

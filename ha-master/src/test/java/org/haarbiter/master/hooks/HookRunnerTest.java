@@ -81,6 +81,7 @@ class HookRunnerTest {
                     0,
                     0,
                     0,
+                    "",
                     "rule ADOPT",
                     "they follow",
                     1));

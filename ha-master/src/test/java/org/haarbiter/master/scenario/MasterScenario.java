@@ -91,7 +91,7 @@ final class MasterScenario {
                     + " commit, fail, replay, dns-verified, sources, promote, switchover, failover, rebuild, accept, remove, demote, pause,"
                     + " resume, policy, ack, adopt, release, hand-over, take-over, delete, register, schedule, confirm, unschedule, fence,"
                     + " unfence, rebuilds, drills, drill, traffic-class, hook, site, downtime, downtime-end, why, show, outage, restart,"
-                    + " restart-without-log, apply, backup, restore, dns-repair, truncation, problems, dns, resolved";
+                    + " restart-without-log, apply, backup, restore, new-secret, dns-repair, truncation, problems, dns, resolved";
 
     private static final MasterInfo MASTER_INFO = masterInfo(List.of());
 
@@ -314,6 +314,21 @@ final class MasterScenario {
             case "restart-without-log" -> restart(line);
             case "apply" -> masters.values().forEach(master -> master.onApplied(state, nanos()));
             case "backup" -> backup = state;
+            case "new-secret" ->
+                settings = new RuleSettings(
+                        settings.heartbeatTimeoutMillis(),
+                        settings.leaseMillis(),
+                        settings.maxClockDriftPerMille(),
+                        settings.replicaWaitMillis(),
+                        settings.waits(),
+                        settings.policies(),
+                        settings.onQuorumLoss(),
+                        settings.massFailure(),
+                        settings.cooldown(),
+                        settings.readMaxLagMillis(),
+                        settings.hooks(),
+                        settings.rebuilds(),
+                        StampAuthenticator.of("another secret"));
             case "restore" -> restore(line);
             case "dns-repair" ->
                 submit(

@@ -101,6 +101,7 @@ abstract class TenGroupFixture {
                 0,
                 0,
                 0,
+                "",
                 "test",
                 "test",
                 0));

@@ -38,7 +38,9 @@ final class MemberCommands {
     static CommandOutcome accept(GroupSnapshot snapshot, AdminCommand.AcceptMember command) {
         Group group = snapshot.group();
         if (group == null) {
-            return CommandValidator.rejectNotAdopted(snapshot);
+            return CommandOutcome.rejected(
+                    "group '" + snapshot.name()
+                            + "' is not adopted. 'hactl adopt' accepts the members in its plan; accept others once it has finished");
         }
         String name = command.member();
         if (group.isAccepted(name)) {

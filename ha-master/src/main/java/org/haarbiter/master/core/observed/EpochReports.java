@@ -33,6 +33,9 @@ public final class EpochReports {
     /** The highest epoch that counts without a signature. A group that is adopted above it still has epochs left. */
     public static final long MAX_UNVERIFIED_EPOCH = MAX_EPOCH / 2;
 
+    /** How far an unverified epoch can raise that of an adoption above the verified ones: more than any group switches in its life. */
+    private static final long MAX_UNVERIFIED_LEAD = 1L << 20;
+
     private static final class AgentStamp {
         private final String member;
         private final HostPort address;
@@ -248,10 +251,17 @@ public final class EpochReports {
 
     /** The highest epoch that an agent knows, including those of releases. An adoption must use a higher one. */
     public long highestEpoch() {
-        return agents.values().stream()
-                .mapToLong(agent -> Math.max(agent.stamp.epoch(), agent.release.epoch()))
-                .max()
-                .orElse(0);
+        long authentic = 0;
+        long any = 0;
+        for (AgentStamp agent : agents.values()) {
+            authentic = Math.max(
+                    authentic,
+                    Math.max(
+                            agent.stampAuthentic ? agent.stamp.epoch() : 0,
+                            agent.releaseAuthentic ? agent.release.epoch() : 0));
+            any = Math.max(any, Math.max(agent.stamp.epoch(), agent.release.epoch()));
+        }
+        return authentic == 0 ? any : Math.min(any, authentic + MAX_UNVERIFIED_LEAD);
     }
 
     /**
@@ -297,7 +307,7 @@ public final class EpochReports {
 
     /** As {@link #withoutAuthenticStamp}, but empty if no member has one, as when the masters have another secret or none. */
     public SortedSet<String> outsiders() {
-        return isSecretKnown() ? withoutAuthenticStamp() : Collections.emptySortedSet();
+        return hasAuthenticStamp() ? withoutAuthenticStamp() : Collections.emptySortedSet();
     }
 
     /** The newest stamp of a member that is not one of the {@link #outsiders}; {@link EpochStamp#NONE} if there is none. */
@@ -307,9 +317,38 @@ public final class EpochReports {
         return newest(stamps);
     }
 
-    /** True if this group was managed with this secret, so that the stamps of honest members can be verified. */
-    private boolean isSecretKnown() {
+    private boolean hasAuthenticStamp() {
         return agents.values().stream().anyMatch(agent -> agent.stampAuthentic);
+    }
+
+    /** True if the masters authenticate agents, and this member, or any if null, has an authentic stamp above this epoch. */
+    public boolean provesEpochAbove(long epoch, @Nullable String member) {
+        return authenticator.isEnabled()
+                && agents.values().stream()
+                        .anyMatch(agent -> agent.stampAuthentic
+                                && agent.stamp.epoch() > epoch
+                                && (member == null || agent.member.equals(member)));
+    }
+
+    /** True if the log has recorded this secret for the group, so that the stamps of honest members can be verified. */
+    private boolean isSecretKnown(Group group) {
+        return !authenticator.secretId().isEmpty()
+                && authenticator.secretId().equals(group.history().membership().secretId());
+    }
+
+    /** True if the log has another secret for the group, and no member can have a stamp from it that is still unknown. */
+    public boolean allHaveNewSecret(Group group) {
+        return !authenticator.secretId().isEmpty()
+                && !isSecretKnown(group)
+                && group.members().keySet().stream().allMatch(member -> provesEpochAbove(0, member));
+    }
+
+    /** True if the member has reported a stamp that is missing from the log, verified or not. */
+    public boolean isAhead(Group group, String member) {
+        return agents.values().stream()
+                .anyMatch(agent -> agent.member.equals(member)
+                        && agent.stamp.groupId() == group.stamp().groupId()
+                        && agent.isAheadOf(group));
     }
 
     /** True if the member has an authentic stamp that is missing from the log: it may have joined after the backup. */
@@ -330,7 +369,7 @@ public final class EpochReports {
     /**
      * An unverified stamp may be forged, or come from masters with another secret or none. To ignore an honest one could
      * leave two writers, and to count a forged one lets a replica have the primary fenced. So a member's stamp is ignored
-     * only if the log is confirmed, other members' stamps verify, and it is the only such stamp and not the primary's.
+     * only if the log is confirmed and has this secret, and it is the only such stamp and not the primary's.
      */
     private List<AgentStamp> agentsAheadOfLog(Group group) {
         List<AgentStamp> ahead = new ArrayList<>();
@@ -342,7 +381,7 @@ public final class EpochReports {
         if (ahead.isEmpty()) {
             return ahead;
         }
-        boolean secretKnown = isSecretKnown();
+        boolean secretKnown = isSecretKnown(group);
         ahead.removeIf(
                 agent -> (confirmed || secretKnown) && !agent.isAuthentic(group) && !group.isAccepted(agent.member));
         SortedSet<String> unverified = membersOf(ahead.stream().filter(agent -> !agent.isAuthentic(group)));

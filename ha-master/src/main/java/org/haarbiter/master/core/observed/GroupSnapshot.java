@@ -295,6 +295,10 @@ public record GroupSnapshot(
      * here. A writable server whose agent has never had a role is not taken over because of another agent's leftover state.
      */
     public boolean isAlreadyManaged() {
+        if (epochs.provesEpochAbove(state.lastEpochOf(name), null)) {
+            // No other report can cancel a signed stamp. The adoption then waits while an agent without one reports.
+            return true;
+        }
         boolean managed = false;
         for (ReceivedReport member : reports.values()) {
             MemberReport report = member.report();

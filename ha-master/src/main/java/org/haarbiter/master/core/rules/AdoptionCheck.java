@@ -449,6 +449,10 @@ public final class AdoptionCheck {
                         outdated == null ? 0 : outdated.epoch(),
                         snapshot.epochs().highestEpoch(),
                         groupId(snapshot, primary),
+                        // A member that has not reported may still have a stamp from masters with the log's secret.
+                        outdated == null
+                                ? snapshot.settings().stamps().secretId()
+                                : outdated.history().membership().secretId(),
                         actor,
                         evidence,
                         snapshot.timestampMillis()),

@@ -14,8 +14,10 @@ import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.Verdict.Block;
+import org.haarbiter.master.core.rules.Verdict.Fire;
 import org.haarbiter.master.core.rules.Verdict.Skip;
 import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.MemberEntries;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -39,6 +41,15 @@ public final class LogRecovery {
         EpochReports epochs = snapshot.epochs();
         SortedMap<String, EpochStamp> unknown = epochs.unknownTo(group);
         if (unknown.isEmpty()) {
+            if (epochs.isConfirmed(group)
+                    && group.phase().isSteady()
+                    && snapshot.isPrimaryHealthy()
+                    && epochs.allHaveNewSecret(group)) {
+                return new Fire(
+                        new MemberEntries.SecretChanged(
+                                group.name(), snapshot.settings().stamps().secretId(), snapshot.timestampMillis()),
+                        "the masters have a new secret");
+            }
             return epochs.isConfirmed(group)
                     ? new Skip("no agent is ahead of the log")
                     : blockUnconfirmed(snapshot, group);
@@ -127,6 +138,7 @@ public final class LogRecovery {
         }
         TreeSet<String> others = new TreeSet<>(group.members().keySet());
         SortedMap<String, EpochStamp> stamps = epochs.stamps();
+        stamps.keySet().removeAll(epochs.ignored(group));
         others.addAll(stamps.keySet());
         others.remove(name);
         for (String other : others) {

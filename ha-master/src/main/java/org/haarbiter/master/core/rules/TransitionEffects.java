@@ -38,10 +38,9 @@ public final class TransitionEffects {
 
     /** True if an agent of a group that is not adopted knows an epoch that this log has not issued. */
     static boolean wasAdoptedSince(GroupSnapshot snapshot) {
-        GroupTombstone tombstone = snapshot.tombstone();
         return snapshot.isAlreadyManaged()
                 && EpochReports.newest(snapshot.epochs().stamps()).epoch()
-                        > (tombstone == null ? 0 : tombstone.epoch());
+                        > snapshot.state().lastEpochOf(snapshot.name());
     }
 
     /**

@@ -307,6 +307,12 @@ public record ClusterState(
                 eventsWith(event));
     }
 
+    /** The epoch at which a group of this name was deleted, released or moved; 0 if there was none. */
+    public long lastEpochOf(String name) {
+        GroupTombstone tombstone = tombstones.get(name);
+        return tombstone == null ? 0 : tombstone.epoch();
+    }
+
     /** The last state of a released group whose names are still served; null if there is none. */
     public @Nullable Group releasedGroup(String name) {
         GroupTombstone tombstone = tombstones.get(name);

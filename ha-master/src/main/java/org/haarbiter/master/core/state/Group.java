@@ -470,6 +470,10 @@ public record Group(
         return epoch == history.membership().firstEpoch();
     }
 
+    Group withSecretId(String secretId) {
+        return with(builder -> builder.membership = history.membership().withSecretId(secretId));
+    }
+
     Group withAccepted(String member) {
         return isAccepted(member)
                 ? this

@@ -35,6 +35,7 @@ public final class MemberEntries {
      *     log has none
      * @param reportedEpoch the highest epoch that an agent reported; the group continues above it
      * @param groupId the group's existing ID; 0 to generate a new one
+     * @param secretId see {@link MembershipHistory#secretId}
      */
     @LogEntry.Kind("group-adopted")
     public record GroupAdopted(
@@ -48,6 +49,7 @@ public final class MemberEntries {
             long replacedEpoch,
             long reportedEpoch,
             long groupId,
+            String secretId,
             String actor,
             String evidence,
             long timestampMillis)
@@ -123,6 +125,7 @@ public final class MemberEntries {
                             WriterHistory.ofAdoption(members, initial.primary()),
                             new MembershipHistory(
                                     groupId == 0 ? Revisions.token(index, timestampMillis) : groupId,
+                                    secretId,
                                     epoch,
                                     new TreeSet<>(),
                                     new TreeSet<>(),
@@ -271,6 +274,18 @@ public final class MemberEntries {
                             actor,
                             description + ": " + reason,
                             details("cluster", ownerCluster)));
+        }
+    }
+
+    /** Every member has a stamp that is signed with the masters' new secret. */
+    @LogEntry.Kind("secret-changed")
+    public record SecretChanged(String group, String secretId, long timestampMillis) implements OfGroup {
+
+        @Override
+        public GroupChange change(Group current, ClusterState state, long index) {
+            return GroupChange.of(
+                    current.withSecretId(secretId),
+                    "all members have stamps that are signed with the masters' new secret");
         }
     }
 

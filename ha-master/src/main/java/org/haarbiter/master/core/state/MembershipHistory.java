@@ -8,6 +8,7 @@ import java.util.TreeSet;
  * A group's record of its adoption, and of the members that operators have accepted or removed. Immutable.
  *
  * @param groupId see {@link org.haarbiter.common.model.EpochStamp#groupId}
+ * @param secretId identifies the secret with which the members' stamps are signed; empty for none
  * @param firstEpoch the epoch at which the group was adopted; more than 1 if a group of the same name was deleted
  *     before
  * @param accepted the names that an admin has accepted, and that have not joined yet
@@ -18,6 +19,7 @@ import java.util.TreeSet;
  */
 public record MembershipHistory(
         long groupId,
+        String secretId,
         long firstEpoch,
         SortedSet<String> accepted,
         SortedSet<String> removed,
@@ -25,7 +27,7 @@ public record MembershipHistory(
         Revisions revisions) {
     /** The history of a group from which no member was removed. */
     public static final MembershipHistory NONE =
-            new MembershipHistory(0, 1, new TreeSet<>(), new TreeSet<>(), true, Revisions.NONE);
+            new MembershipHistory(0, "", 1, new TreeSet<>(), new TreeSet<>(), true, Revisions.NONE);
 
     public MembershipHistory {
         accepted = Collections.unmodifiableSortedSet(new TreeSet<>(accepted));
@@ -33,16 +35,24 @@ public record MembershipHistory(
     }
 
     MembershipHistory withAccepted(String member) {
-        return new MembershipHistory(groupId, firstEpoch, plus(accepted, member), removed, leaseEverGranted, revisions);
+        return new MembershipHistory(
+                groupId, secretId, firstEpoch, plus(accepted, member), removed, leaseEverGranted, revisions);
     }
 
     MembershipHistory withJoined(String member) {
         return new MembershipHistory(
-                groupId, firstEpoch, minus(accepted, member), minus(removed, member), leaseEverGranted, revisions);
+                groupId,
+                secretId,
+                firstEpoch,
+                minus(accepted, member),
+                minus(removed, member),
+                leaseEverGranted,
+                revisions);
     }
 
     MembershipHistory withRemoved(String member) {
-        return new MembershipHistory(groupId, firstEpoch, accepted, plus(removed, member), leaseEverGranted, revisions);
+        return new MembershipHistory(
+                groupId, secretId, firstEpoch, accepted, plus(removed, member), leaseEverGranted, revisions);
     }
 
     private static SortedSet<String> plus(SortedSet<String> names, String name) {
@@ -57,11 +67,16 @@ public record MembershipHistory(
         return changed;
     }
 
+    MembershipHistory withSecretId(String newSecretId) {
+        return new MembershipHistory(groupId, newSecretId, firstEpoch, accepted, removed, leaseEverGranted, revisions);
+    }
+
     MembershipHistory withLeaseGranted() {
-        return new MembershipHistory(groupId, firstEpoch, accepted, removed, true, revisions);
+        return new MembershipHistory(groupId, secretId, firstEpoch, accepted, removed, true, revisions);
     }
 
     MembershipHistory withRevision(AuditEvent event) {
-        return new MembershipHistory(groupId, firstEpoch, accepted, removed, leaseEverGranted, revisions.next(event));
+        return new MembershipHistory(
+                groupId, secretId, firstEpoch, accepted, removed, leaseEverGranted, revisions.next(event));
     }
 }
