@@ -569,11 +569,16 @@ public final class Arbiter {
         } else if (released != null && settings.stamps().isEnabled()) {
             known.keySet().retainAll(released.members().keySet());
         }
-        // Another tool may have promoted a new server. Its replicas vouch for it.
+        // Another tool may have promoted a new server. Most known members must replicate from it, so that one cannot
+        // add voters.
         List<MemberReport> voters =
                 known.values().stream().map(ReceivedReport::report).toList();
         all.forEach((member, last) -> {
-            if (voters.stream().anyMatch(voter -> last.report().address().equals(voter.source()))) {
+            if (2
+                            * voters.stream()
+                                    .filter(voter -> last.report().address().equals(voter.source()))
+                                    .count()
+                    > voters.size()) {
                 known.put(member, last);
             }
         });

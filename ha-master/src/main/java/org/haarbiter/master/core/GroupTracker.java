@@ -287,7 +287,7 @@ final class GroupTracker {
             if (group.isAccepted(member) || epochs.hasJoinedSince(group, member)) {
                 continue;
             }
-            if (!epochs.isAhead(group, member)) {
+            if (!epochs.unknownTo(group).containsKey(member)) {
                 epochs.forget(member);
             }
             unconnected.forget(member);

@@ -83,6 +83,10 @@ public final class EpochReports {
             }
         }
 
+        boolean hasAuthenticReleaseAfter(EpochStamp other) {
+            return releaseAuthentic && release.groupId() == other.groupId() && release.epoch() > other.epoch();
+        }
+
         boolean isAheadOf(Group group) {
             return !group.issued(newestDecision(group));
         }
@@ -318,16 +322,21 @@ public final class EpochReports {
     }
 
     private boolean hasAuthenticStamp() {
-        return agents.values().stream().anyMatch(agent -> agent.stampAuthentic);
+        return provesEpochAbove(0, null);
     }
 
-    /** True if the masters authenticate agents, and this member, or any if null, has an authentic stamp above this epoch. */
+    /**
+     * True if the masters authenticate agents, and this member, or any if null, has an authentic stamp above this epoch. A stamp from
+     * before an authentic release proves nothing: its agent has missed the release, or replays the stamp.
+     */
     public boolean provesEpochAbove(long epoch, @Nullable String member) {
+        List<AgentStamp> all = agents.values();
         return authenticator.isEnabled()
-                && agents.values().stream()
-                        .anyMatch(agent -> agent.stampAuthentic
-                                && agent.stamp.epoch() > epoch
-                                && (member == null || agent.member.equals(member)));
+                && all.stream()
+                        .filter(agent -> agent.stampAuthentic && agent.stamp.epoch() > epoch)
+                        .filter(agent -> member == null || agent.member.equals(member))
+                        .anyMatch(
+                                agent -> all.stream().noneMatch(other -> other.hasAuthenticReleaseAfter(agent.stamp)));
     }
 
     /** True if the log has recorded this secret for the group, so that the stamps of honest members can be verified. */
@@ -341,14 +350,6 @@ public final class EpochReports {
         return !authenticator.secretId().isEmpty()
                 && !isSecretKnown(group)
                 && group.members().keySet().stream().allMatch(member -> provesEpochAbove(0, member));
-    }
-
-    /** True if the member has reported a stamp that is missing from the log, verified or not. */
-    public boolean isAhead(Group group, String member) {
-        return agents.values().stream()
-                .anyMatch(agent -> agent.member.equals(member)
-                        && agent.stamp.groupId() == group.stamp().groupId()
-                        && agent.isAheadOf(group));
     }
 
     /** True if the member has an authentic stamp that is missing from the log: it may have joined after the backup. */

@@ -447,7 +447,13 @@ public final class AdoptionCheck {
                         acceptDataLoss,
                         members,
                         outdated == null ? 0 : outdated.epoch(),
-                        snapshot.epochs().highestEpoch(),
+                        // Every stamp that blocks the group must be superseded, however high its epoch is.
+                        Math.max(
+                                snapshot.epochs().highestEpoch(),
+                                outdated == null
+                                        ? 0
+                                        : EpochReports.newest(snapshot.epochs().unknownTo(outdated))
+                                                .epoch()),
                         groupId(snapshot, primary),
                         // A member that has not reported may still have a stamp from masters with the log's secret.
                         outdated == null
