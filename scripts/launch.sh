@@ -62,8 +62,8 @@ launch() {
   # The JVM would reject an archive from another build, with a warning.
   if [ -n "${HA_ARBITER_ARCHIVE_TO:-}" ]; then
     flags+=("-XX:ArchiveClassesAtExit=$HA_ARBITER_ARCHIVE_TO" -Xlog:cds=error -Xlog:cds+dynamic=error)
-  elif [ "$EUID" = 0 ] && [ "$archive" = /usr/lib/ha-arbiter/master/ha-master.jsa ]; then
-    : # The package's service user has created the archive, so root must not run its code.
+  elif [ "$archive" = /usr/lib/ha-arbiter/master/ha-master.jsa ] && [ "$EUID" != "$(id -u ha-arbiter 2>/dev/null)" ]; then
+    : # The package's service user has created the archive, so no other user may run its code.
   elif [ "$archive" -nt "$jar" ]; then
     flags+=("-XX:SharedArchiveFile=$archive" -Xlog:cds=error -Xlog:cds+dynamic=error)
   fi

@@ -113,15 +113,7 @@ final class AgentJoin {
             throw new JoinException(
                     "This command needs systemd and " + AgentLayout.PROGRAM + " (package ha-arbiter-agent).");
         }
-        String given = options.text("--unit");
-        if (given == null) {
-            return process.unit();
-        }
-        if (!HostChanges.unitProperty(given, "ActiveState").equals("active")) {
-            throw new JoinException("--unit must name the server's service, but " + given + " is not active.");
-        }
-        process.requireControlGroup(given, HostChanges.unitProperty(given, "ControlGroup"));
-        return HostChanges.unitProperty(given, "Id");
+        return process.unit(options.text("--unit"));
     }
 
     private static void rejectConflicts(AgentLayout layout, JoinedServer server) throws IOException, JoinException {
@@ -219,18 +211,9 @@ final class AgentJoin {
                     "-o",
                     server.user(),
                     layout.stateDirectory().toString());
-            // As that user, who could have placed a link there. The user can take the process over, so it gets neither
-            // root's terminal nor the token.
-            HostChanges.run(
-                    "setsid",
-                    "--wait",
-                    "env",
-                    "-i",
-                    "PATH=/usr/sbin:/usr/bin:/sbin:/bin",
-                    "runuser",
-                    "-u",
+            // As that user, who could have placed a link there.
+            HostChanges.runAs(
                     server.user(),
-                    "--",
                     "mkdir",
                     "-p",
                     "-m",

@@ -110,6 +110,23 @@ final class HostChanges {
         return run("systemctl", "show", "--value", "--property=" + property, "--", unit);
     }
 
+    /** As {@link #run}, as another user. That user can take the process over, so it gets neither root's terminal nor its variables. */
+    static String runAs(String user, String... command) throws IOException, JoinException {
+        return run(Stream.concat(
+                        Stream.of(
+                                "setsid",
+                                "--wait",
+                                "env",
+                                "-i",
+                                "PATH=/usr/sbin:/usr/bin:/sbin:/bin",
+                                "runuser",
+                                "-u",
+                                user,
+                                "--"),
+                        Stream.of(command))
+                .toArray(String[]::new));
+    }
+
     /** Runs a command that must succeed, and returns its output. A unit's own timeouts bound systemctl. */
     static String run(String... command) throws IOException, JoinException {
         Process process = new ProcessBuilder(command).redirectErrorStream(true).start();

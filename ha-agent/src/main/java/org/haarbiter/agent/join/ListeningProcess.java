@@ -99,8 +99,19 @@ record ListeningProcess(int pid, List<String> arguments, List<Path> unixSockets,
                 .getName();
     }
 
-    /** The service that exists to run this process. A service that merely started it, such as cron, does not count. */
-    String unit() throws IOException, JoinException {
+    /**
+     * The service that exists to run this process. A service that merely started it, such as cron, does not count.
+     *
+     * @param given the value of {@code --unit}, which is checked; null to find the service
+     */
+    String unit(@Nullable String given) throws IOException, JoinException {
+        if (given != null) {
+            if (!HostChanges.unitProperty(given, "ActiveState").equals("active")) {
+                throw new JoinException("--unit must name the server's service, but " + given + " is not active.");
+            }
+            requireControlGroup(given, HostChanges.unitProperty(given, "ControlGroup"));
+            return HostChanges.unitProperty(given, "Id");
+        }
         Matcher service = SERVICE.matcher(Files.readString(proc(pid, "cgroup")));
         if (service.find()
                 && HostChanges.unitProperty(service.group(1), "MainPID").equals(Integer.toString(pid))) {

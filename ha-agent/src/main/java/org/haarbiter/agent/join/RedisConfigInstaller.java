@@ -3,19 +3,14 @@ package org.haarbiter.agent.join;
 import java.io.IOException;
 import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
-import java.nio.channels.SeekableByteChannel;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.DirectoryStream;
-import java.nio.file.Files;
-import java.nio.file.LinkOption;
 import java.nio.file.Path;
-import java.nio.file.SecureDirectoryStream;
 import java.nio.file.StandardOpenOption;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Set;
 import java.util.regex.Pattern;
 import org.haarbiter.common.join.JoinException;
+import org.haarbiter.common.os.PathWalk;
 
 /**
  * Keeps the arbiter's lines in a block at the end of a Redis configuration file. {@code CONFIG REWRITE} preserves the comments that
@@ -100,20 +95,6 @@ final class RedisConfigInstaller implements ConfigInstaller {
 
     /** Follows no link on the way: the server's user usually owns the directory, and could direct root to any file. */
     private FileChannel open() throws IOException {
-        try (DirectoryStream<Path> root = Files.newDirectoryStream(Path.of("/"))) {
-            return (FileChannel) open((SecureDirectoryStream<Path>) root, 0);
-        }
-    }
-
-    private SeekableByteChannel open(SecureDirectoryStream<Path> directory, int depth) throws IOException {
-        if (depth == file.getNameCount() - 1) {
-            return directory.newByteChannel(
-                    file.getName(depth),
-                    Set.of(StandardOpenOption.READ, StandardOpenOption.WRITE, LinkOption.NOFOLLOW_LINKS));
-        }
-        try (SecureDirectoryStream<Path> next =
-                directory.newDirectoryStream(file.getName(depth), LinkOption.NOFOLLOW_LINKS)) {
-            return open(next, depth + 1);
-        }
+        return PathWalk.openWithoutLinks(file, StandardOpenOption.READ, StandardOpenOption.WRITE);
     }
 }

@@ -5,7 +5,9 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFileAttributes;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
@@ -43,8 +45,9 @@ final class RedisServerSetup implements ServerSetup {
         this.port = Integer.parseInt(session.setting("port"));
         this.dataDirectory = Path.of(session.setting("dir"));
         String aclFile = session.setting("aclfile");
-        this.accountFile =
-                aclFile.isEmpty() ? configFile : editableAclFile(dataDirectory.resolve(aclFile), process.user());
+        this.accountFile = aclFile.isEmpty()
+                ? configFile
+                : editableAclFile(dataDirectory.resolve(aclFile), process.user(), process.group());
         String reported = session.configFile();
         if (reported.isEmpty() || !Files.isSameFile(Path.of(reported), configFile)) {
             throw new EngineException("--server-config must be the file that the server was started with ('" + reported
@@ -80,8 +83,8 @@ final class RedisServerSetup implements ServerSetup {
                 : bound.getAddress();
         Path configFile = editableConfigFile(configFile(process, options), process.user());
         Credentials admin = options.admin();
-        RedisAdminSession session =
-                new RedisAdminSession(new HostPort(host.getHostAddress(), bound.getPort()), configFile);
+        RedisAdminSession session = new RedisAdminSession(
+                new HostPort(host.getHostAddress(), bound.getPort()), configFile, readerAs(process.user()));
         try {
             return new RedisServerSetup(session, process, configFile, admin);
         } catch (EngineException | IOException e) {
@@ -102,9 +105,8 @@ final class RedisServerSetup implements ServerSetup {
                 return Path.of(joined.configTarget().get(0));
             }
         }
-        String unit = options.text("--unit");
-        Matcher argument =
-                CONFIG_ARGUMENT.matcher(HostChanges.unitProperty(unit == null ? process.unit() : unit, "ExecStart"));
+        String unit = process.unit(options.text("--unit"));
+        Matcher argument = CONFIG_ARGUMENT.matcher(HostChanges.unitProperty(unit, "ExecStart"));
         if (!argument.find()) {
             throw new JoinException(
                     "The service of " + process + " names no configuration file. Name it with --server-config.");
@@ -117,7 +119,7 @@ final class RedisServerSetup implements ServerSetup {
         Path real = file.toRealPath();
         if (!real.equals(file.normalize()) && !Files.getOwner(real).getName().equals(serverUser)) {
             try {
-                TrustedPaths.resolve(file);
+                return TrustedPaths.resolve(file);
             } catch (JoinException e) {
                 throw new JoinException(
                         file + " leads to " + real + " through a link that another user can replace."
@@ -128,14 +130,34 @@ final class RedisServerSetup implements ServerSetup {
         return real;
     }
 
-    /** The server reports this path, and must not be able to make root edit an arbitrary file. */
-    static Path editableAclFile(Path file, String serverUser) throws IOException, EngineException {
+    /** The server reports this path, and must not be able to make root edit another program's file, or another server's accounts. */
+    static Path editableAclFile(Path file, String serverUser, String serverGroup) throws IOException, EngineException {
         Path real = file.toRealPath();
-        if (!real.toString().endsWith(".acl") && !Files.getOwner(real).getName().equals(serverUser)) {
-            throw new EngineException(
-                    "The server's aclfile is " + real + " (must belong to " + serverUser + ", or be named *.acl).");
+        PosixFileAttributes attributes =
+                Files.readAttributes(real, PosixFileAttributes.class, LinkOption.NOFOLLOW_LINKS);
+        if (!attributes.owner().getName().equals(serverUser)
+                && !(real.toString().endsWith(".acl")
+                        && attributes.group().getName().equals(serverGroup))) {
+            throw new EngineException("The server's aclfile is " + real + " (must belong to " + serverUser
+                    + ", or be named *.acl and belong to the group " + serverGroup + ").");
         }
         return real;
+    }
+
+    /**
+     * Reads with the rights of the server's user. That user can add an {@code include} of any file, whose {@code requirepass} root would
+     * then send to the server.
+     */
+    static RedisAdminSession.ConfigReader readerAs(String serverUser) {
+        return file -> {
+            try {
+                return HostChanges.runAs(serverUser, "timeout", "10", "head", "--bytes=4M", "--", file.toString())
+                        .lines()
+                        .toList();
+            } catch (JoinException e) {
+                throw new IOException("the user " + serverUser + " cannot read " + file + ": " + e.getMessage(), e);
+            }
+        };
     }
 
     private static JoinException failure(Exception e) {

@@ -127,8 +127,7 @@ final class SqlServerSetup implements ServerSetup {
 
     /** The command line and the variables of the server's unit, as root has configured them. */
     private String unitCommand() throws IOException, JoinException {
-        String given = options.text("--unit");
-        String unit = given == null ? process.unit() : given;
+        String unit = process.unit(options.text("--unit"));
         return HostChanges.unitProperty(unit, "ExecStart") + " " + HostChanges.unitProperty(unit, "Environment");
     }
 

@@ -108,7 +108,7 @@ class RootHelperTest {
 
     @Test
     void readsNoFileThroughAnotherUsersLink() throws Exception {
-        assumeTrue(System.getProperty("user.name").equals("root"), "only root can change a link's owner");
+        assumeTrue(System.getProperty("user.name").equals("root"), "needs root: it changes the owner of a link");
         Path real = Files.createDirectory(directory.resolve("etc"));
         Files.move(mainFile(""), real.resolve("my.cnf"));
         Files.setAttribute(real, "unix:mode", 0755);

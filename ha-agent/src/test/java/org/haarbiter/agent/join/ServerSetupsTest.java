@@ -2,14 +2,18 @@ package org.haarbiter.agent.join;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFileAttributes;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
+import org.haarbiter.agent.engine.redis.RedisAdminSession;
+import org.haarbiter.common.model.HostPort;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -29,18 +33,46 @@ class ServerSetupsTest {
         Path shared = Files.createDirectory(directory.resolve("shared"));
         Files.setPosixFilePermissions(shared, PosixFilePermissions.fromString("rwxrwx---"));
         Path link = Files.createSymbolicLink(shared.resolve("users.acl"), victim);
-        assertThatThrownBy(() -> RedisServerSetup.editableAclFile(link, "other"))
+        assertThatThrownBy(() -> RedisServerSetup.editableAclFile(link, "other", "other"))
                 .hasMessageContaining("must belong to other");
         assertThatThrownBy(() -> RedisServerSetup.editableConfigFile(link, "other"))
                 .hasMessageContaining("--server-config");
         assertThatThrownBy(() -> TrustedPaths.resolve(link)).hasMessageContaining("writable only by root");
-        assertThat(RedisServerSetup.editableAclFile(link, System.getProperty("user.name")))
+        assertThat(RedisServerSetup.editableAclFile(link, System.getProperty("user.name"), "other"))
                 .isEqualTo(victim);
 
         Path trusted = Files.createSymbolicLink(directory.resolve("trusted"), victim.getFileName());
         assertThat(RedisServerSetup.editableConfigFile(trusted, "other")).isEqualTo(victim);
         assertThat(TrustedPaths.resolve(Files.createSymbolicLink(directory.resolve("my.cnf"), trusted)))
                 .isEqualTo(victim);
+    }
+
+    @Test
+    void serverCannotDirectRootToAnotherServersAccounts(@TempDir Path directory) throws Exception {
+        Path accounts = Files.createFile(directory.toRealPath().resolve("users.acl"));
+        assertThatThrownBy(() -> RedisServerSetup.editableAclFile(accounts, "other", "other"))
+                .hasMessageContaining("belong to the group other");
+        String group = Files.readAttributes(accounts, PosixFileAttributes.class)
+                .group()
+                .getName();
+        assertThat(RedisServerSetup.editableAclFile(accounts, "other", group)).isEqualTo(accounts);
+    }
+
+    @Test
+    void rootIncludesOnlyFilesThatTheServersUserCanRead(@TempDir Path directory) throws Exception {
+        assumeTrue(System.getProperty("user.name").equals("root"), "needs root: it runs a command as another user");
+        Files.setAttribute(directory, "unix:mode", 0755);
+        Path other = Files.writeString(directory.resolve("other.conf"), "rename-command CONFIG s3cret\n");
+        Path own = Files.writeString(directory.resolve("redis.conf"), "include other.conf\n");
+        Files.setAttribute(own, "unix:mode", 0644);
+        Files.setAttribute(other, "unix:mode", 0644);
+        HostPort address = new HostPort("127.0.0.1", 1);
+        try (RedisAdminSession session = new RedisAdminSession(address, own, RedisServerSetup.readerAs("nobody"))) {
+            assertThat(session.renamedCommands()).containsEntry("CONFIG", "s3cret");
+        }
+        Files.setAttribute(other, "unix:mode", 0640);
+        assertThatThrownBy(() -> new RedisAdminSession(address, own, RedisServerSetup.readerAs("nobody")).close())
+                .hasMessageContaining("the user nobody cannot read " + other);
     }
 
     @Test

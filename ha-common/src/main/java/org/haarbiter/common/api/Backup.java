@@ -6,17 +6,21 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.io.UncheckedIOException;
+import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.time.Instant;
 import java.util.Base64;
 import java.util.HexFormat;
+import java.util.Set;
+import java.util.UUID;
 import java.util.zip.GZIPInputStream;
 import java.util.zip.GZIPOutputStream;
 import org.haarbiter.common.protocol.FormatVersion;
@@ -91,10 +95,15 @@ public record Backup(
      */
     public static void write(Path file, String json, boolean overwrite) throws IOException {
         Path directory = file.toAbsolutePath().resolveSibling(".");
-        // A temporary file is created with mode 600.
-        Path tempFile = Files.createTempFile(directory, ".backup-", ".tmp");
+        Path tempFile = directory.resolve(".backup-" + UUID.randomUUID() + ".tmp");
         try {
-            Files.writeString(tempFile, json, StandardOpenOption.WRITE, StandardOpenOption.SYNC);
+            // Opened only once: if root writes to the master's directory, that user could replace the file with a link.
+            try (OutputStream out = Channels.newOutputStream(Files.newByteChannel(
+                    tempFile,
+                    Set.of(StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE, StandardOpenOption.SYNC),
+                    PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"))))) {
+                out.write(json.getBytes(StandardCharsets.UTF_8));
+            }
             if (overwrite) {
                 Files.move(tempFile, file, StandardCopyOption.ATOMIC_MOVE);
             } else {

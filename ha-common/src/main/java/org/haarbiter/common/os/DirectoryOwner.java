@@ -6,8 +6,8 @@ import com.sun.jna.Pointer;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Map;
 import java.util.Objects;
 import java.util.OptionalInt;
@@ -15,9 +15,6 @@ import org.jspecify.annotations.Nullable;
 
 /** Lets a command that root has started work in a service user's directory, whose links root must not follow. */
 public final class DirectoryOwner {
-    /** The kernel's limit; see path_resolution(7). */
-    private static final int MAX_LINKS = 40;
-
     private static final class LibC {
         static {
             Native.register(LibC.class, "c");
@@ -44,13 +41,14 @@ public final class DirectoryOwner {
 
     /**
      * If this process runs as root, all its threads irreversibly become the first other user who owns a part of the path. That user can
-     * redirect the rest of it. Nothing happens if root owns all parts that exist.
+     * redirect the rest of it. The process stays root if root owns all parts that exist. In a sticky directory such
+     * as /tmp it then creates the first missing part, before another user can take its name.
      *
      * @return the ID of that user; empty if the process keeps its user
      * @throws IOException if the path cannot be examined, others can write a directory of root's in it, or the user cannot be changed
      */
     public static OptionalInt become(Path directory) throws IOException {
-        Owner owner = LibC.geteuid() == 0 ? firstOtherOwner(directory.toAbsolutePath(), MAX_LINKS) : null;
+        Owner owner = LibC.geteuid() == 0 ? firstOtherOwner(directory) : null;
         if (owner == null) {
             return OptionalInt.empty();
         }
@@ -75,49 +73,40 @@ public final class DirectoryOwner {
         }
     }
 
+    private static @Nullable Owner firstOtherOwner(Path path) throws IOException {
+        PathWalk walk = PathWalk.of(path);
+        Path part = walk.part();
+        return switch (walk.stop()) {
+            case END -> {
+                // The command creates files with fixed names in it.
+                if (PathWalk.isWritableByOthers(part)) {
+                    throw sharedDirectory(part);
+                }
+                yield null;
+            }
+            case MISSING -> {
+                if (PathWalk.isWritableByOthers(walk.trusted())) {
+                    // Fails if another user has taken the name meanwhile.
+                    Files.createDirectory(
+                            part, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+                }
+                yield null;
+            }
+            case SHARED -> throw sharedDirectory(part);
+            case OTHER_OWNER -> {
+                Map<String, Object> attributes = Files.readAttributes(part, "unix:uid,gid", LinkOption.NOFOLLOW_LINKS);
+                int uid = (Integer) Objects.requireNonNull(attributes.get("uid"));
+                if (uid == 0) {
+                    throw new IOException(part + " has changed its owner while it was examined");
+                }
+                yield new Owner(uid, (Integer) Objects.requireNonNull(attributes.get("gid")));
+            }
+        };
+    }
+
     private static IOException sharedDirectory(Path directory) {
         return new IOException(
                 directory
                         + " belongs to root, but other users can write it and place links in it; run the command as the service's user");
-    }
-
-    /** True if users other than root can replace the entries of a directory of root's. The sticky bit prevents that. */
-    private static boolean isShared(int mode, int gid) {
-        return (mode & (gid == 0 ? 002 : 022)) != 0 && (mode & 01000) == 0;
-    }
-
-    private static @Nullable Owner firstOtherOwner(Path path, int linksLeft) throws IOException {
-        Path part = path.getRoot();
-        for (Path name : path) {
-            part = part.resolve(name);
-            Map<String, Object> attributes;
-            try {
-                attributes = Files.readAttributes(part, "unix:uid,gid,mode", LinkOption.NOFOLLOW_LINKS);
-            } catch (NoSuchFileException e) {
-                // The caller creates the rest. Even the sticky bit does not keep another user from taking the name
-                // first.
-                if (((Integer) Files.getAttribute(part.resolveSibling(""), "unix:mode") & 002) != 0) {
-                    throw sharedDirectory(part.resolveSibling(""));
-                }
-                return null;
-            }
-            Owner owner = new Owner((Integer) Objects.requireNonNull(attributes.get("uid")), (Integer)
-                    Objects.requireNonNull(attributes.get("gid")));
-            if (owner.uid() != 0) {
-                return owner;
-            }
-            if (Files.isSymbolicLink(part)) {
-                if (linksLeft == 0) {
-                    throw new IOException(path + " has too many levels of symbolic links");
-                }
-                Owner target = firstOtherOwner(part.resolveSibling(Files.readSymbolicLink(part)), linksLeft - 1);
-                if (target != null) {
-                    return target;
-                }
-            } else if (isShared((Integer) Objects.requireNonNull(attributes.get("mode")), owner.gid())) {
-                throw sharedDirectory(part);
-            }
-        }
-        return null;
     }
 }

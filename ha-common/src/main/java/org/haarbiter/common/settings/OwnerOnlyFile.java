@@ -1,13 +1,18 @@
 package org.haarbiter.common.settings;
 
 import java.io.IOException;
+import java.nio.channels.Channels;
+import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermission;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.EnumSet;
 import java.util.Set;
+import org.haarbiter.common.os.PathWalk;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -47,6 +52,24 @@ public final class OwnerOnlyFile {
     public static String read(Path file) {
         check(file);
         return SettingsReader.readContent(file);
+    }
+
+    /**
+     * As {@link #read}, for a file in a service user's directory that root reads too. That user must not be able to make root use another
+     * of the host's keys.
+     *
+     * @throws SettingsException also if the path has a link that another user may have placed
+     */
+    public static String readWithoutForeignLinks(Path file) {
+        check(file);
+        try (FileChannel channel = PathWalk.of(file).open(StandardOpenOption.READ)) {
+            return new String(Channels.newInputStream(channel).readAllBytes(), StandardCharsets.UTF_8);
+        } catch (IOException e) {
+            throw new SettingsException(
+                    file + ": cannot be read (" + e
+                            + "); must be a readable file, and not a link in another user's directory",
+                    e);
+        }
     }
 
     static void check(Path file) {

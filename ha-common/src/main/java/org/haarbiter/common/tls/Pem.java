@@ -29,9 +29,9 @@ public final class Pem {
         return TlsContext.parseCertificates(Path.of("certificate chain"), ByteString.copyFromUtf8(text));
     }
 
-    /** Reads an unencrypted PKCS #8 key from a file that only its owner can read. */
+    /** Reads an unencrypted PKCS #8 key from a file that only its owner can read, and through no link of another user. */
     public static PrivateKey readKey(Path file) {
-        return TlsContext.key(file, OwnerOnlyFile.read(file));
+        return TlsContext.key(file, OwnerOnlyFile.readWithoutForeignLinks(file));
     }
 
     /** Encodes certificates in the given order. */
@@ -55,7 +55,7 @@ public final class Pem {
 
     /** Reads a file with an EC key that {@link #encode(KeyPair)} has produced. */
     static KeyPair readKeyPair(Path file) {
-        String[] parts = OwnerOnlyFile.read(file).split("-----(BEGIN|END) PUBLIC KEY-----", -1);
+        String[] parts = OwnerOnlyFile.readWithoutForeignLinks(file).split("-----(BEGIN|END) PUBLIC KEY-----", -1);
         try {
             return new KeyPair(ecKey(Base64.getMimeDecoder().decode(parts.length == 3 ? parts[1] : "")), readKey(file));
         } catch (GeneralSecurityException | IllegalArgumentException e) {

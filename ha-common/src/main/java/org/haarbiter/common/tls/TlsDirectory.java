@@ -5,7 +5,6 @@ import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.AccessDeniedException;
-import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
@@ -120,17 +119,9 @@ public record TlsDirectory(Path path) {
      * writes it, and no other user can read it. Calls for the same file must not overlap.
      */
     public void write(Path file, String text) throws IOException {
-        PosixFileAttributes directory =
-                Files.readAttributes(path, PosixFileAttributes.class, LinkOption.NOFOLLOW_LINKS);
-        // The owner can replace the directory with a link at any time, so root must use one descriptor throughout.
-        try (DirectoryStream<Path> stream = Files.newDirectoryStream(path)) {
-            SecureDirectoryStream<Path> opened = (SecureDirectoryStream<Path>) stream;
-            Object openedKey = opened.getFileAttributeView(PosixFileAttributeView.class)
-                    .readAttributes()
-                    .fileKey();
-            if (!directory.fileKey().equals(openedKey)) {
-                throw new IOException(path + " must be a directory, and not a link to one");
-            }
+
+        try (SecureDirectoryStream<Path> opened = open()) {
+            PosixFileAttributes directory = attributes(opened);
             Path temp = Path.of(file.getFileName() + ".new");
             if (Files.exists(path.resolve(temp), LinkOption.NOFOLLOW_LINKS)) {
                 opened.deleteFile(temp);
@@ -153,5 +144,35 @@ public record TlsDirectory(Path path) {
         try (FileChannel channel = FileChannel.open(path, StandardOpenOption.READ)) {
             channel.force(true);
         }
+    }
+
+    /** Deletes a file of this directory, if it exists. */
+    public void delete(Path file) throws IOException {
+        try (SecureDirectoryStream<Path> opened = open()) {
+            if (Files.exists(file, LinkOption.NOFOLLOW_LINKS)) {
+                opened.deleteFile(file.getFileName());
+            }
+        }
+    }
+
+    /** The owner can replace the directory with a link at any time, so root must use one descriptor throughout. */
+    @SuppressWarnings("StreamResourceLeak") // the caller closes it
+    private SecureDirectoryStream<Path> open() throws IOException {
+        Object expected = Files.readAttributes(path, PosixFileAttributes.class, LinkOption.NOFOLLOW_LINKS)
+                .fileKey();
+        SecureDirectoryStream<Path> opened = (SecureDirectoryStream<Path>) Files.newDirectoryStream(path);
+        try {
+            if (!expected.equals(attributes(opened).fileKey())) {
+                throw new IOException(path + " must be a directory, and not a link to one");
+            }
+            return opened;
+        } catch (IOException e) {
+            opened.close();
+            throw e;
+        }
+    }
+
+    private static PosixFileAttributes attributes(SecureDirectoryStream<Path> directory) throws IOException {
+        return directory.getFileAttributeView(PosixFileAttributeView.class).readAttributes();
     }
 }

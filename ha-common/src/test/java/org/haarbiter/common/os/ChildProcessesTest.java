@@ -23,7 +23,7 @@ class ChildProcessesTest {
 
     @Test
     void childInheritsNoAmbientCapability() throws Exception {
-        assumeTrue(System.getProperty("user.name").equals("root"), "only root can grant a capability");
+        assumeTrue(System.getProperty("user.name").equals("root"), "needs root: it grants a capability");
         Process parent = new ProcessBuilder(
                         "setpriv",
                         "--inh-caps=+kill",

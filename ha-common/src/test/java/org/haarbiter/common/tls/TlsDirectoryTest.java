@@ -37,7 +37,7 @@ class TlsDirectoryTest {
 
     @Test
     void replacesAFileForTheDirectorysOwner() throws Exception {
-        assumeTrue(System.getProperty("user.name").equals("root"), "changing an owner needs root");
+        assumeTrue(System.getProperty("user.name").equals("root"), "needs root: it changes the owner of a file");
         Files.setAttribute(directory, "unix:uid", 65_534);
         Files.setAttribute(directory, "unix:gid", 65_534);
         TlsDirectory files = new TlsDirectory(directory);

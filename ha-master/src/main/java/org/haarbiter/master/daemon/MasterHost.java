@@ -109,7 +109,7 @@ record MasterHost(@Nullable Path directory) {
                 "# Created by ha-master. You may edit it; docs/reference/configuration.md lists all keys.\n" + yaml,
                 StandardOpenOption.CREATE_NEW,
                 StandardOpenOption.SYNC);
-        Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rw-r--r--"));
+        setPermissions(file, "rw-r--r--");
     }
 
     /** Enables and starts the unit, and waits until the master is ready. With a directory, only prints the commands. */

@@ -190,8 +190,8 @@ abstract class MasterSetup implements Callable<Integer> {
             Path staged = create(host);
             MasterSettings settings = MasterSettings.read(staged);
             // An earlier attempt may have used another name.
-            Files.deleteIfExists(host.tls().certificate());
-            Files.deleteIfExists(host.tls().clientCertificate());
+            host.tls().delete(host.tls().certificate());
+            host.tls().delete(host.tls().clientCertificate());
             authority(host, settings.clusterId())
                     .renewLocalCertificates(settings.name(), settings.self().hosts());
             Files.move(staged, host.settingsFile(), StandardCopyOption.ATOMIC_MOVE);
@@ -415,7 +415,7 @@ abstract class MasterSetup implements Callable<Integer> {
             Path staged = stage(host, settings, address != null ? address : detectAddress());
             if (company != null) {
                 company.install(ca);
-                Files.deleteIfExists(ca.rootKey());
+                host.tls().delete(ca.rootKey());
             } else {
                 ca.createRoot();
             }

@@ -167,7 +167,7 @@ class DisasterRecoveryTest {
     }
 
     private Path serviceUsersDirectory() throws IOException {
-        assumeTrue(System.getProperty("user.name").equals("root"), "only root can change a file's owner");
+        assumeTrue(System.getProperty("user.name").equals("root"), "needs root: it changes the owner of a file");
         Files.setAttribute(directory, "unix:mode", 0755);
         return Files.setAttribute(Files.createDirectory(directory.resolve("master")), "unix:uid", NOBODY);
     }

@@ -33,10 +33,17 @@ public final class RedisAdminSession implements AutoCloseable {
     /** The arguments of the successful AUTH, which may be none; null before the login. */
     private @Nullable List<String> authArguments;
 
+    /** Reads the lines of the configuration file, or of a file that it names. */
+    @FunctionalInterface
+    public interface ConfigReader {
+        /** Throws if the file is unreadable. */
+        List<String> lines(Path file) throws IOException;
+    }
+
     /** Reads the server's configuration file, and connects at the first command. */
-    public RedisAdminSession(HostPort address, Path configFile) throws IOException {
+    public RedisAdminSession(HostPort address, Path configFile, ConfigReader reader) throws IOException {
         this.address = address;
-        this.file = new RedisConfigFile(configFile);
+        this.file = new RedisConfigFile(configFile, reader);
         this.connection = newConnection(address);
     }
 

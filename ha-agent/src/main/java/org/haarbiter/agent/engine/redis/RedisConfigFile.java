@@ -23,6 +23,7 @@ final class RedisConfigFile {
     private static final String ALL_PERMISSIONS = "~* &* +@all";
 
     private final Path file;
+    private final RedisAdminSession.ConfigReader reader;
     private final TreeSet<String> accounts = new TreeSet<>();
     private final Map<String, String> lastValues = new TreeMap<>();
     private final Map<String, String> renamedCommands = new TreeMap<>();
@@ -37,7 +38,12 @@ final class RedisConfigFile {
 
     /** Reads the configuration file, its included files, and the ACL file. */
     RedisConfigFile(Path file) throws IOException {
+        this(file, Files::readAllLines);
+    }
+
+    RedisConfigFile(Path file, RedisAdminSession.ConfigReader reader) throws IOException {
         this.file = file;
+        this.reader = reader;
         read(file, MAX_INCLUDE_DEPTH);
         Path aclPath = aclFile;
         if (aclPath != null) {
@@ -51,7 +57,7 @@ final class RedisConfigFile {
     }
 
     private void read(Path path, int depth) throws IOException {
-        for (String line : Files.readAllLines(path)) {
+        for (String line : reader.lines(path)) {
             String[] tokens = line.strip().split("\\s+", 2);
             if (tokens.length < 2) {
                 continue;

@@ -83,8 +83,8 @@ class RedisPreparerIT {
     @Test
     void adminSessionSurvivesTheDisconnectOfAFailover() throws Exception {
         RedisServer server = startPrimary();
-        try (RedisAdminSession session =
-                        new RedisAdminSession(address(1), Files.createFile(workDir.resolve("empty.conf")));
+        try (RedisAdminSession session = new RedisAdminSession(
+                        address(1), Files.createFile(workDir.resolve("empty.conf")), Files::readAllLines);
                 Jedis root = server.connect(TestAccount.ROOT)) {
             session.login(ROOT);
             root.sendCommand(Protocol.Command.CLIENT, "KILL", "TYPE", "normal");
