@@ -17,8 +17,10 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.util.HashMap;
 import java.util.Iterator;
+import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.Executor;
 import java.util.concurrent.PriorityBlockingQueue;
 import java.util.concurrent.ThreadPoolExecutor;
@@ -35,7 +37,8 @@ import org.jspecify.annotations.Nullable;
  * Accepts connections on a TLS port that is open to untrusted clients. A handshake is free to request but costs this
  * process a millisecond or more, so handshakes run on a dedicated thread and unauthenticated connections are limited.
  * An address becomes known once a client from it has authenticated. Known addresses have separate limits, which clients
- * elsewhere cannot exhaust. Memory use is bounded. Thread-safe.
+ * elsewhere cannot exhaust. At a limit, the address with the most unauthenticated connections gives one up for a newcomer.
+ * Memory use is bounded. Thread-safe.
  */
 public final class TlsAcceptor implements AutoCloseable {
     /** The handshake burst allowed for an unknown address; the next constant is its sustained rate. */
@@ -94,7 +97,7 @@ public final class TlsAcceptor implements AutoCloseable {
 
     // Guarded by this.
     private final LinkedHashSet<String> knownAddresses = new LinkedHashSet<>();
-    private final Map<Channel, PendingClient> pending = new HashMap<>();
+    private final Map<Channel, PendingClient> pending = new LinkedHashMap<>();
     private final Map<String, Integer> pendingByAddress = new HashMap<>();
     private int pendingUnknown;
 
@@ -267,6 +270,7 @@ public final class TlsAcceptor implements AutoCloseable {
             return false;
         }
         if (tls) {
+            makeRoom(address, now);
             addPending(channel, address);
         }
         channel.closeFuture().addListener(closed -> {
@@ -282,13 +286,49 @@ public final class TlsAcceptor implements AutoCloseable {
         if (pendingByAddress.getOrDefault(address, 0) >= addressLimit) {
             return "the limit of " + addressLimit + " unauthenticated connections per address is reached";
         }
-        int totalLimit = isKnown ? maxPendingKnown : maxPendingUnknown;
-        if ((isKnown ? pending.size() - pendingUnknown : pendingUnknown) >= totalLimit) {
-            return "the limit of " + totalLimit + " unauthenticated connections is reached";
+        if (isFull(isKnown) && displacedBy(address, isKnown) == null) {
+            return "the limit of " + (isKnown ? maxPendingKnown : maxPendingUnknown)
+                    + " unauthenticated connections is reached";
         }
         return (isKnown ? knownLimiter : unknownLimiter).tryAcquire(address, now)
                 ? null
                 : "more than " + (isKnown ? KNOWN_PER_SECOND : UNKNOWN_PER_SECOND) + " new connections per second";
+    }
+
+    private synchronized boolean isFull(boolean known) {
+        return known ? pending.size() - pendingUnknown >= maxPendingKnown : pendingUnknown >= maxPendingUnknown;
+    }
+
+    /**
+     * The newest connection of the address that has the most, if it would still have as many as the newcomer's. So no address loses its
+     * oldest connection, and clients that all connect at once cannot keep displacing each other.
+     */
+    private synchronized @Nullable Channel displacedBy(String address, boolean known) {
+        Channel displaced = null;
+        int most = pendingByAddress.getOrDefault(address, 0) + 2;
+        for (Map.Entry<Channel, PendingClient> entry : pending.entrySet()) {
+            int count = pendingByAddress.getOrDefault(entry.getValue().address(), 0);
+            if (entry.getValue().known() == known && count >= most) {
+                displaced = entry.getKey();
+                most = count;
+            }
+        }
+        return displaced;
+    }
+
+    private synchronized void makeRoom(String address, long now) {
+        boolean known = knownAddresses.contains(address);
+        Channel displaced = isFull(known) ? displacedBy(address, known) : null;
+        if (displaced != null) {
+            limits.recordRejection(
+                    ConnectionLimits.Reason.RATE,
+                    Objects.requireNonNull(pending.get(displaced)).address(),
+                    "an unauthenticated connection is closed to admit another address",
+                    now);
+            removePending(displaced);
+            // Past the TLS handler; see HandshakeShield.
+            displaced.eventLoop().execute(() -> displaced.unsafe().close(displaced.voidPromise()));
+        }
     }
 
     private synchronized void addPending(Channel channel, String address) {

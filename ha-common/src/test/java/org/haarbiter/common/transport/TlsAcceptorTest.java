@@ -18,12 +18,14 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CountDownLatch;
+import javax.net.ssl.SSLSocket;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.net.FreeEndpoint;
 import org.haarbiter.common.time.Ticker;
 import org.haarbiter.common.tls.PeerVerifier;
 import org.haarbiter.common.tls.TestCa;
 import org.haarbiter.common.tls.TlsContext;
+import org.haarbiter.common.tls.TlsSettings;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -44,11 +46,14 @@ class TlsAcceptorTest {
     private HostPort endpoint = new HostPort(HOST, 1);
     private @Nullable TlsContext masterTls;
     private @Nullable TlsContext agentTls;
+    private Path trustedCa = Path.of("");
 
     @BeforeEach
     void issueCertificates() throws Exception {
         TestCa ca = new TestCa(directory, "trusted-ca");
-        masterTls = TlsContext.load(ca.issue("master", "EC", "ip:" + HOST + ",uri:ha-arbiter://eu/master/m1"));
+        TlsSettings issued = ca.issue("master", "EC", "ip:" + HOST + ",uri:ha-arbiter://eu/master/m1");
+        trustedCa = issued.ca();
+        masterTls = TlsContext.load(issued);
         agentTls = TlsContext.load(ca.issue("agent", "EC", "ip:" + HOST + ",uri:ha-arbiter://eu/agent/g/m"));
         endpoint = FreeEndpoint.at(HOST);
     }
@@ -139,6 +144,23 @@ class TlsAcceptorTest {
         await(
                 "unauthenticated clients are rejected",
                 () -> !Objects.equals(server.limits().rejections().get("rate"), 0L));
+    }
+
+    @Test
+    void idleUnauthenticatedClientsDoNotBlockNewAddress() throws Exception {
+        try (LinkServer server = server(Ticker.SYSTEM)) {
+            for (int i = 0; i < 4 * TlsAcceptor.UNKNOWN_BURST; i++) {
+                connectUnauthenticated("127.0.71." + (80 + i % 4));
+            }
+            // One thread accepts the connections, in their order.
+            try (Socket newcomer = connectUnauthenticated(HOST);
+                    SSLSocket tls = (SSLSocket) TlsContext.trustingContext(trustedCa)
+                            .getSocketFactory()
+                            .createSocket(newcomer, HOST, endpoint.port(), true)) {
+                tls.startHandshake();
+                assertThat(server.limits().rejections().get("rate")).isPositive();
+            }
+        }
     }
 
     @Test
