@@ -213,6 +213,8 @@ public final class EnrollmentService {
                 403,
                 "another master has issued the intermediate CA of " + name
                         + ", and no token has enrolled it; stop it, remove it if it is a voter, move its settings and state directory away, and run 'ha-master join' again");
+        // First, because the log may still have a revoked key under this name.
+        restoreRevocations(name, request.getRevokedKeysList());
         MasterAddresses addresses = addresses(request);
         Holder master = holder("", name, intermediate, addresses.hosts(), addresses);
         record(master, "", source);
@@ -233,6 +235,23 @@ public final class EnrollmentService {
             await(loop.commit(millis -> new EnrollmentEntries.TokenCreated(token, "ha-master init", millis)));
         }
         return JoinResponse.newBuilder();
+    }
+
+    /** Only a master may report these: an agent could otherwise revoke every other host. */
+    private synchronized void restoreRevocations(String master, List<String> keys) throws JoinRejectedException {
+        require(keys.stream().allMatch(KeyIds::isValid), 400, "revoked keys: " + keys + " (must be key IDs)");
+        for (String key : keys) {
+            if (!state().roster().revokedKeys().contains(key)) {
+                String holder = state().holders().values().stream()
+                        .filter(each -> each.keyId().equals(key))
+                        .map(Holder::label)
+                        .findFirst()
+                        .orElse("key " + key);
+                String reason = "the roster file of master " + master + " has this revocation, which the log lacked";
+                await(loop.commit(
+                        millis -> new EnrollmentEntries.CertificateRevoked(key, holder, "arbiter", reason, millis)));
+            }
+        }
     }
 
     /** Makes the roster list Raft's voters, however they were added or removed. Leader only. */

@@ -14,6 +14,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
 import java.security.cert.X509Certificate;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -42,6 +43,7 @@ import org.haarbiter.common.protocol.FormatVersion;
 import org.haarbiter.common.protocol.JoinRequest;
 import org.haarbiter.common.tls.CertificateNames;
 import org.haarbiter.common.tls.IdentityRules;
+import org.haarbiter.common.tls.KeyIds;
 import org.haarbiter.common.tls.Pem;
 import org.haarbiter.common.tls.TlsContext;
 import org.haarbiter.common.tls.TlsDirectory;
@@ -275,6 +277,33 @@ class JoinPortIT {
         // Masters that were restored from an older backup do not know of the revocation.
         files("replacement").update(Roster.parse("version," + Long.MAX_VALUE));
         assertThat(tls("replacement").validationError(renewed)).contains("was revoked");
+    }
+
+    @Test
+    void revocationsInAMastersRosterFileReturnToTheLog() throws Exception {
+        enroll(token, "stolen", "stolen");
+        enroll(token, "a", "a");
+        String stolen = KeyIds.of(files("stolen").keyPair(files("stolen").key()).getPublic());
+        JoinRequest.Builder claim = signed("a").addRevokedKeys(stolen);
+        for (JoinRoute route : JoinRoute.values()) {
+            send(JoinTransport.of(tls("a")), route, claim);
+        }
+        assertThat(master.node.loop().state().enrollments().roster().revokedKeys())
+                .as("after an agent's claim")
+                .doesNotContain(stolen);
+
+        // The file is ahead of the log, as after a restore.
+        Files.writeString(master.ca.files().rosterFile(), "revoked," + stolen + "\n", StandardOpenOption.APPEND);
+        Eventually.await("the log has the revocation", TIMEOUT)
+                .until(() -> master.node
+                        .loop()
+                        .state()
+                        .enrollments()
+                        .roster()
+                        .revokedKeys()
+                        .contains(stolen));
+        enroll(token, "later", "later");
+        assertThat(files("later").roster().revokedKeys()).contains(stolen);
     }
 
     @Test
