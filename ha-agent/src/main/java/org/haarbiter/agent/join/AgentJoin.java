@@ -183,7 +183,7 @@ final class AgentJoin {
         RootHelper.install(layout, server.user(), changes);
         changes.write(layout.dropIn(), dropIn(layout, process, setup));
         // Last, because this file marks the join as complete.
-        changes.write(layout.settings(), settings(layout, setup, host, enrollment));
+        changes.writeForGroup(layout.settings(), settings(layout, setup, host, enrollment), process.group());
     }
 
     private static void requireFree(InetAddress address, int port) throws JoinException {

@@ -57,6 +57,11 @@ final class HostChanges {
         }
     }
 
+    /** Writes a file that only root can change, and only this group can read. An agent's settings have Redis's renamed commands. */
+    void writeForGroup(Path file, String text, String group) throws IOException, JoinException {
+        apply("write " + file, () -> replace(file, text, null, group));
+    }
+
     /** Deletes a file or a directory tree, if it exists. */
     void delete(Path path) throws IOException, JoinException {
         if (Files.exists(path, LinkOption.NOFOLLOW_LINKS)) {
@@ -87,11 +92,22 @@ final class HostChanges {
      * @param owner the only user who can read the file; null for a file of root that all users can read
      */
     static void replace(Path file, String text, @Nullable String owner) throws IOException {
+        replace(file, text, owner, null);
+    }
+
+    private static void replace(Path file, String text, @Nullable String owner, @Nullable String group)
+            throws IOException {
         Path directory = Files.createDirectories(Objects.requireNonNull(file.getParent()));
         Path temp = Files.createTempFile(directory, ".ha-arbiter", ".new");
         try {
             Files.writeString(temp, text);
-            if (owner == null) {
+            if (group != null) {
+                Files.setAttribute(
+                        temp,
+                        "posix:group",
+                        file.getFileSystem().getUserPrincipalLookupService().lookupPrincipalByGroupName(group));
+                Files.setPosixFilePermissions(temp, PosixFilePermissions.fromString("rw-r-----"));
+            } else if (owner == null) {
                 Files.setPosixFilePermissions(temp, PosixFilePermissions.fromString("rw-r--r--"));
             } else {
                 Files.setOwner(

@@ -10,13 +10,14 @@ import java.util.Locale;
 import java.util.regex.Pattern;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.settings.Credentials;
+import org.haarbiter.common.settings.OwnerOnlyFile;
 import org.haarbiter.common.settings.SettingsException;
 import org.haarbiter.common.settings.SettingsSection;
 import org.haarbiter.common.tls.TlsContext;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The settings of reports. The files that they name are read again for each delivery.
+ * The settings of reports. The files that they name are read again for each delivery, except the webhook's URL.
  *
  * @param targetPercent the availability target, at least 50 and less than 100
  * @param zone the time zone in which days begin
@@ -137,8 +138,14 @@ public record ReportSettings(
     }
 
     private static Webhook webhook(SettingsSection section) {
-        URI url = parseUrl(section.secret("url"));
-        section.check(url != null, "url", "not shown", "must be an http or https URL without a user name");
+        Path urlFile = section.path("url-file");
+        URI url = null;
+        try {
+            url = parseUrl(OwnerOnlyFile.read(urlFile).strip());
+            section.check(url != null, "url-file", urlFile, "must contain an http or https URL without a user name");
+        } catch (SettingsException e) {
+            section.check(false, "url-file", urlFile, "must contain the URL: " + e.getMessage());
+        }
         boolean encrypted = url == null || url.getScheme().equals("https");
         Path token = section.has("token-file") ? section.path("token-file") : null;
         if (token != null) {

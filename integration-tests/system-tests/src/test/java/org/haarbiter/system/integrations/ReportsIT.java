@@ -33,6 +33,7 @@ import org.haarbiter.testkit.cluster.CommandOutput;
 import org.haarbiter.testkit.cluster.HactlRunner;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
+import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
@@ -99,6 +100,9 @@ class ReportsIT {
         CommandOutput drill = hactl("drill", TestCluster.GROUP, "--reason", "quarterly");
         assertThat(drill.exitCode()).as("%s", drill).isZero();
 
+        Path urlFile = workDir.resolve("webhook-url");
+        WorkDirectories.writeSecret(
+                urlFile, "http://127.0.0.1:" + webhook.getAddress().getPort() + "/reports\n");
         // In this time zone, a day ends in the next second.
         int secondOfDay = Math.floorMod(Instant.now().getEpochSecond() + 1, 86_400);
         ZoneOffset zone = ZoneOffset.ofTotalSeconds(secondOfDay < 43_200 ? -secondOfDay : 86_400 - secondOfDay);
@@ -106,8 +110,7 @@ class ReportsIT {
             Files.writeString(
                     settingsFile(master),
                     "\nreports:\n  schedules: [daily]\n  target: 99.99999\n  time-zone: '" + zone + "'\n"
-                            + "  webhook: {url: 'http://127.0.0.1:"
-                            + webhook.getAddress().getPort() + "/reports'}\n"
+                            + "  webhook: {url-file: " + urlFile + "}\n"
                             + "  mail: {server: '" + smtpAddress + "', encryption: starttls, credentials-file: "
                             + workDir.resolve("smtp.yaml") + ", ca-file: " + certificate.ca()
                             + ", from: arbiter@example.com, to: [dba@example.com, lead@example.com]}\n",
