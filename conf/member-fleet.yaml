@@ -1,6 +1,7 @@
 # The member service with 1,000 groups in two data centres: member --config member-fleet.yaml serve (docs/how-to/member-service-deploy.md)
 
 listen: "10.0.1.80:8080"
+tls: {certificate: member.crt, key: member.key, ca: member-ca.crt}   # HTTPS, which protects the callers' tokens
 allowed-hosts: [members.example]    # host names that clients use, in addition to IP addresses
 shutdown-delay-millis: 5000         # keeps serving after SIGTERM, until load balancers and DNS have dropped the instance
 credentials-file: member-credentials.yaml

@@ -21,5 +21,6 @@ groups:                             # each of the 4096 buckets of keys belongs t
 # site, caches:   Redis groups that the arbiter manages, one in each data centre
 # search:         Elasticsearch clusters
 # stream:         a RocketMQ topic that feeds these; without it the service updates them directly
+# tls:            HTTPS; required with callers, unless the service listens on loopback
 # rate-limits, callers: rate limits and tokens; without callers, clients need no token and share one scope of
 #                 idempotency keys, unless each names itself in the header Caller

@@ -14,11 +14,13 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
 import java.util.stream.Stream;
+import javax.net.ssl.SSLContext;
 import org.haarbiter.common.logging.Logging;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.os.BuildVersion;
 import org.haarbiter.common.settings.OwnerOnlyFile;
 import org.haarbiter.common.settings.SettingsException;
+import org.haarbiter.common.tls.TlsContext;
 import org.haarbiter.member.api.MemberServer;
 import org.haarbiter.member.api.TrafficReport;
 import org.haarbiter.member.core.Account;
@@ -54,6 +56,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
@@ -252,6 +255,9 @@ public final class MemberMain implements Runnable {
             throw new SettingsException(
                     config + ": groups: missing (required, except by 'member consume' with a 'stream')", null);
         }
+        if (settings.tls() != null) {
+            TlsContext.load(settings.tls());
+        }
         print(Map.of("file", config.toString(), "valid", true), config + ": no errors");
         return 0;
     }
@@ -314,19 +320,61 @@ public final class MemberMain implements Runnable {
     @Command(description = "Lists each caller's limits, request rate and rejections on one instance of the service.")
     int traffic(
             @Option(names = "--url", description = "The instance (default: 'listen' in the settings).") @Nullable
-                    URI url)
+                    URI url,
+            @Mixin ClientOptions client)
             throws IOException {
-        if (url != null
-                && (url.getHost() == null
-                        || !"http".equals(url.getScheme())
-                        || url.getPort() < 1
-                        || url.getPort() > 65_535)) {
-            throw usageError("--url " + url + " (must be like http://127.0.0.1:8080)");
+        if (url != null) {
+            checkUrl(url);
         }
         TrafficReport report = TrafficReport.fetch(
-                url == null ? settings().listen() : HostPort.parse(url.getHost() + ":" + url.getPort()));
+                url == null
+                        ? URI.create((settings().tls() == null ? "http://" : "https://")
+                                + settings().listen())
+                        : url,
+                prepare(client));
         print(report, report.toTable());
         return 0;
+    }
+
+    /** The options of the commands that are clients of the service. */
+    static final class ClientOptions {
+        @Option(
+                names = "--token-file",
+                paramLabel = "FILE",
+                description = "A file with the caller's token, readable only by you (default: no token).")
+        @Nullable
+        Path tokenFile;
+
+        @Option(
+                names = "--ca-file",
+                paramLabel = "FILE",
+                description = "The CA of the service's certificate (default: the JDK's CAs).")
+        @Nullable
+        Path caFile;
+    }
+
+    /** Makes this process's HTTP clients trust the CA, and returns the token; null for none. */
+    private @Nullable String prepare(ClientOptions client) {
+        if (client.caFile != null) {
+            SSLContext.setDefault(TlsContext.trustingContext(client.caFile));
+        }
+        // During a rotation the file has several tokens, and the last is the newest.
+        String token = client.tokenFile == null
+                ? null
+                : OwnerOnlyFile.read(client.tokenFile).strip().lines().reduce("", (older, newer) -> newer.strip());
+        if (token != null && !token.matches("[!-~]+")) {
+            throw usageError(
+                    "--token-file " + client.tokenFile + " (must contain one ASCII token per line, without spaces)");
+        }
+        return token;
+    }
+
+    private void checkUrl(URI url) {
+        if (url.getHost() == null
+                || !Set.of("http", "https").contains(String.valueOf(url.getScheme()))
+                || url.getPort() > 65_535) {
+            throw usageError("--url " + url + " (must be like http://127.0.0.1:8080)");
+        }
     }
 
     /** A repair bypasses the migration's change log and fences, and would mistake the mirror's lag for damage. */
@@ -435,12 +483,7 @@ public final class MemberMain implements Runnable {
     int load(
             @Option(names = "--url", required = true, description = "The service, such as http://127.0.0.1:8080.")
                     URI url,
-            @Option(
-                            names = "--token-file",
-                            paramLabel = "FILE",
-                            description = "A file with the caller's token, readable only by you (default: no token).")
-                    @Nullable
-                    Path tokenFile,
+            @Mixin ClientOptions client,
             @Option(names = "--rate", defaultValue = "100", description = "Writes per second (default: 100).") int rate,
             @Option(names = "--reads", defaultValue = "2", description = "Members read for each write (default: 2).")
                     int reads,
@@ -466,16 +509,8 @@ public final class MemberMain implements Runnable {
         if (rate < 1 || rate > 100_000 || seconds < 1 || seconds > 86_400) {
             throw usageError("--rate " + rate + ", --seconds " + seconds + " (must be 1 to 100000 and 1 to 86400)");
         }
-        if (url.getHost() == null || !Set.of("http", "https").contains(String.valueOf(url.getScheme()))) {
-            throw usageError("--url " + url + " (must be like http://127.0.0.1:8080)");
-        }
-        // During a rotation the file has several tokens, and the last is the newest.
-        String token = tokenFile == null
-                ? null
-                : OwnerOnlyFile.read(tokenFile).strip().lines().reduce("", (older, newer) -> newer.strip());
-        if (token != null && !token.matches("[!-~]+")) {
-            throw usageError("--token-file " + tokenFile + " (must contain one ASCII token per line, without spaces)");
-        }
+        checkUrl(url);
+        String token = prepare(client);
         if (Files.isDirectory(ledger)
                 || !Files.isWritable(
                         Objects.requireNonNull(ledger.toAbsolutePath().getParent()))) {

@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  * Collects a response body up to a size limit. A larger response fails, and its connection is closed without reading
  * the rest.
  */
-final class BoundedBody implements HttpResponse.BodySubscriber<byte[]> {
+public final class BoundedBody implements HttpResponse.BodySubscriber<byte[]> {
 
     private final int maxBytes;
     private final ByteArrayOutputStream bytes = new ByteArrayOutputStream();
@@ -24,7 +24,7 @@ final class BoundedBody implements HttpResponse.BodySubscriber<byte[]> {
     private volatile Flow.@Nullable Subscription subscription;
 
     /** Creates a subscriber for one response. */
-    BoundedBody(int maxBytes) {
+    public BoundedBody(int maxBytes) {
         this.maxBytes = maxBytes;
     }
 
@@ -38,7 +38,7 @@ final class BoundedBody implements HttpResponse.BodySubscriber<byte[]> {
     }
 
     /** Sets a timeout for the whole body. The request's own timeout applies only until the response begins. */
-    BoundedBody withTimeout(Duration timeout) {
+    public BoundedBody withTimeout(Duration timeout) {
         CompletableFuture<byte[]> unused = body.orTimeout(timeout.toNanos(), TimeUnit.NANOSECONDS)
                 .whenComplete((result, failure) -> {
                     if (failure != null) {

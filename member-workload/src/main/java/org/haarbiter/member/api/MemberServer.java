@@ -28,6 +28,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.IntSupplier;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.haarbiter.common.http.HostHeader;
 import org.haarbiter.common.http.HttpListener;
 import org.haarbiter.common.http.HttpListener.Reply;
@@ -39,6 +40,8 @@ import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.ratelimit.LogThrottle;
 import org.haarbiter.common.settings.SettingsException;
 import org.haarbiter.common.time.Ticker;
+import org.haarbiter.common.tls.CertificateReloader;
+import org.haarbiter.common.tls.TlsContext;
 import org.haarbiter.member.core.Account;
 import org.haarbiter.member.core.AccountLockedException;
 import org.haarbiter.member.core.Bindings;
@@ -99,7 +102,7 @@ public final class MemberServer implements AutoCloseable {
     private static final String JSON = "application/json";
     private static final String SOURCE = "Source";
 
-    /** The routes for load balancers and operators, which need no token and have no rate limit. */
+    /** The routes for load balancers and operators, which have no rate limit. Only those that name the callers need a token. */
     static final Set<String> STATUS_ROUTES =
             Set.of("GET metrics/1", "GET livez/1", "GET readyz/1", "GET traffic/1", "GET openapi.json/1");
 
@@ -141,6 +144,7 @@ public final class MemberServer implements AutoCloseable {
     private final @Nullable SearchClient search;
     private final ReadChain reads;
     private final HttpListener listener;
+    private final @Nullable CertificateReloader certificates;
     private final LogThrottle<String> failureLog = new LogThrottle<>(Duration.ofSeconds(1));
     private final String openApi;
     private final ReadinessProbe readiness;
@@ -156,6 +160,8 @@ public final class MemberServer implements AutoCloseable {
             throws IOException {
         this.settings = settings;
         this.relay = relay;
+        TlsContext tls = settings.tls() == null ? null : TlsContext.load(settings.tls());
+        this.certificates = tls == null ? null : new CertificateReloader(tls);
         this.limits = new RateLimits(settings.traffic(), THREADS, Ticker.SYSTEM);
         this.readiness = new ReadinessProbe(settings.shards().shards(), shards::ping, Ticker.SYSTEM);
         RELOAD_SUCCESSFUL.set(1);
@@ -178,7 +184,7 @@ public final class MemberServer implements AutoCloseable {
                     "member",
                     new InetSocketAddress(
                             settings.listen().host(), settings.listen().port()),
-                    null,
+                    tls,
                     // All clients may be behind one load balancer, so one address may use all connections.
                     new HttpListener.Capacity(
                             THREADS, QUEUE_CAPACITY, MAX_CONNECTIONS, MAX_CONNECTIONS, RequestQueue::new),
@@ -188,6 +194,7 @@ public final class MemberServer implements AutoCloseable {
                 migration.close();
             }
             reads.close();
+            Stream.ofNullable(certificates).forEach(CertificateReloader::close);
             throw new IOException("cannot listen on " + settings.listen() + ": " + e.getMessage(), e);
         }
         var unused = prober.scheduleWithFixedDelay(readiness::probe, 0, 1, TimeUnit.SECONDS);
@@ -212,6 +219,13 @@ public final class MemberServer implements AutoCloseable {
                 throw new SettingsException(
                         file + ": callers: missing (must list a caller; turning authentication off needs a restart)",
                         null);
+            }
+            // The listener stays as it was started.
+            if (!changed.traffic().byDigest().isEmpty()
+                    && limits.rules().byDigest().isEmpty()
+                    && !(changed.listen().equals(settings.listen()) && Objects.equals(changed.tls(), settings.tls()))) {
+                throw new SettingsException(
+                        file + ": 'listen' or 'tls' has changed, so adding the first callers needs a restart", null);
             }
             limits.apply(changed.traffic());
             Logging.apply(changed.log());
@@ -260,7 +274,7 @@ public final class MemberServer implements AutoCloseable {
         Reply response;
         try {
             checkHost(request.headers().get("Host"));
-            response = STATUS_ROUTES.contains(route) ? status(path.get(0)) : admit(request, path, route);
+            response = STATUS_ROUTES.contains(route) ? status(request, path.get(0)) : admit(request, path, route);
         } catch (RejectedException e) {
             response = jsonResponse(e.status, Map.of("error", String.valueOf(e.getMessage())));
         } catch (ShardException e) {
@@ -329,7 +343,11 @@ public final class MemberServer implements AutoCloseable {
         }
     }
 
-    private Reply status(String page) {
+    private Reply status(Request request, String page) throws RejectedException {
+        if ((page.equals("metrics") || page.equals("traffic"))
+                && !limits.rules().byDigest().isEmpty()) {
+            authenticate(request, false);
+        }
         String problem = stopping ? "the service is shutting down" : readiness.problem();
         READY.set(problem == null ? 1 : 0);
         return switch (page) {
@@ -344,17 +362,27 @@ public final class MemberServer implements AutoCloseable {
         };
     }
 
-    /** Dispatches a request if it passes authentication and the rate limits. */
-    private Reply admit(Request request, List<String> path, String route)
-            throws RejectedException, ShardException, DerivedStoreException {
+    private TrafficRules.Caller authenticate(Request request, boolean anonymousAllowed) throws RejectedException {
         String authorization = request.headers().get("Authorization");
-        TrafficRules.Caller caller = limits.rules().authenticate(authorization);
+        TrafficRules.Caller caller =
+                authorization != null || anonymousAllowed ? limits.rules().authenticate(authorization) : null;
         if (caller == null) {
             throw new RejectedException(
                     401,
                     "Authorization: " + (authorization == null ? "missing" : "unknown token")
                             + " (must be 'Bearer TOKEN', with a token of one of the service's 'callers')");
         }
+        // With TLS, the listener limits the connections of other clients.
+        if (certificates != null) {
+            request.authenticated().set(true);
+        }
+        return caller;
+    }
+
+    /** Dispatches a request if it passes authentication and the rate limits. */
+    private Reply admit(Request request, List<String> path, String route)
+            throws RejectedException, ShardException, DerivedStoreException {
+        TrafficRules.Caller caller = authenticate(request, true);
         RateLimits.Rejection rejection = limits.tryAcquire(caller, subjects(path, route));
         if (rejection != null) {
             return jsonResponse(
@@ -612,6 +640,7 @@ public final class MemberServer implements AutoCloseable {
     @Override
     public void close() {
         prober.shutdownNow();
+        Stream.ofNullable(certificates).forEach(CertificateReloader::close);
         listener.close();
         if (migration != null) {
             migration.close();

@@ -3,35 +3,57 @@ package org.haarbiter.member.api;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
-import java.util.concurrent.TimeUnit;
+import java.util.concurrent.CompletionException;
 import java.util.stream.Collectors;
-import org.haarbiter.common.http.HttpClientException;
-import org.haarbiter.common.http.JsonHttpClient;
-import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.http.BoundedBody;
 import org.haarbiter.member.ratelimit.RateLimits.CallerTraffic;
+import org.jspecify.annotations.Nullable;
 
 /** Each caller's traffic on one instance: the response to {@code GET /traffic}. */
 public record TrafficReport(List<CallerTraffic> callers) {
-    private static final long TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(10);
+    private static final Duration TIMEOUT = Duration.ofSeconds(10);
+    private static final int MAX_BYTES = 2 << 20;
 
     /**
      * Requests an instance's report.
      *
+     * @param instance its URL, such as {@code https://10.0.1.80:8080}
+     * @param token a caller's token; null for none
      * @throws IOException if the instance is unreachable or returns something else
      */
-    public static TrafficReport fetch(HostPort instance) throws IOException {
-        try {
-            JsonNode body = new JsonHttpClient(null, null, null)
-                    .request(instance, "GET", "/traffic", "", System.nanoTime() + TIMEOUT_NANOS);
-            if (!body.path("callers").isArray()) {
-                throw new IOException(instance + " returned no traffic report (must be a member service)");
-            }
-            return new ObjectMapper().treeToValue(body, TrafficReport.class);
-        } catch (HttpClientException e) {
-            throw new IOException("cannot read the traffic report of " + instance + ": " + e.getMessage(), e);
+    public static TrafficReport fetch(URI instance, @Nullable String token) throws IOException {
+        HttpRequest.Builder request =
+                HttpRequest.newBuilder(instance.resolve("/traffic")).timeout(TIMEOUT);
+        if (token != null) {
+            request.header("Authorization", "Bearer " + token);
         }
+        HttpResponse<byte[]> response;
+        try {
+            response = HttpClient.newBuilder()
+                    .version(HttpClient.Version.HTTP_1_1)
+                    .build()
+                    .sendAsync(request.build(), info -> new BoundedBody(MAX_BYTES).withTimeout(TIMEOUT))
+                    .join();
+        } catch (CompletionException e) {
+            throw new IOException("cannot read the traffic report of " + instance + ": " + e.getCause(), e);
+        }
+        if (response.statusCode() == 401) {
+            throw new IOException(instance + " requires the token of one of its callers (use --token-file)");
+        }
+        ObjectMapper mapper = new ObjectMapper();
+        JsonNode body = response.statusCode() == 200 ? mapper.readTree(response.body()) : mapper.missingNode();
+        if (!body.path("callers").isArray()) {
+            throw new IOException(instance + " returned HTTP status " + response.statusCode()
+                    + " and no traffic report (must be a member service)");
+        }
+        return mapper.treeToValue(body, TrafficReport.class);
     }
 
     /** A table with one row per caller. */

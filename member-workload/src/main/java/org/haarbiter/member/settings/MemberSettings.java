@@ -15,6 +15,8 @@ import org.haarbiter.common.settings.Credentials;
 import org.haarbiter.common.settings.SettingsException;
 import org.haarbiter.common.settings.SettingsReader;
 import org.haarbiter.common.settings.SettingsSection;
+import org.haarbiter.common.tls.PlaintextSetting;
+import org.haarbiter.common.tls.TlsSettings;
 import org.haarbiter.member.core.Shard;
 import org.haarbiter.member.core.ShardMap;
 import org.jspecify.annotations.Nullable;
@@ -23,6 +25,7 @@ import org.jspecify.annotations.Nullable;
  * The settings from {@code conf/member.yaml}.
  *
  * @param listen the service's listen address
+ * @param tls the service's certificate; null for plain HTTP
  * @param hostNames the allowed host names in requests, besides addresses; in lower case
  * @param reads the staleness bounds and the local networks
  * @param access how the service connects to the groups
@@ -37,6 +40,7 @@ import org.jspecify.annotations.Nullable;
  */
 public record MemberSettings(
         HostPort listen,
+        @Nullable TlsSettings tls,
         List<String> hostNames,
         ReadSettings reads,
         Access access,
@@ -95,6 +99,7 @@ public record MemberSettings(
     public MemberSettings withoutStream() {
         return new MemberSettings(
                 listen,
+                tls,
                 hostNames,
                 reads,
                 access,
@@ -259,8 +264,17 @@ public record MemberSettings(
                 site,
                 "must be one of " + String.join(", ", caches.keySet()) + ", which have caches");
         SettingsSection audit = root.section("audit");
+        HostPort listen = consumerOnly ? UNUSED_ADDRESS : root.hostPort("listen");
+        TlsSettings tls = TlsSettings.read(root.section("tls"));
+        TrafficRules traffic = TrafficRules.read(root);
+        PlaintextSetting.read(
+                root,
+                tls != null,
+                traffic.byDigest().isEmpty() ? List.of() : List.of(listen),
+                "the callers' tokens could be intercepted");
         return new MemberSettings(
-                consumerOnly ? UNUSED_ADDRESS : root.hostPort("listen"),
+                listen,
+                tls,
                 root.strings("allowed-hosts", 0, 99, HOST, "host names").stream()
                         .map(name -> name.toLowerCase(Locale.ROOT))
                         .toList(),
@@ -278,7 +292,7 @@ public record MemberSettings(
                         Collections.unmodifiableMap(caches),
                         root.has("search") ? search(root.section("search")) : null,
                         streams(root, consumerOnly)),
-                TrafficRules.read(root),
+                traffic,
                 root.intAt("shutdown-delay-millis", 0, 0, 30_000),
                 new Audit(
                         audit.intAt("max-accounts", 10, 1, 1_000),

@@ -26,9 +26,11 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
+import javax.net.ssl.SSLContext;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
-import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.net.FreeEndpoint;
+import org.haarbiter.common.tls.TestCa;
+import org.haarbiter.common.tls.TlsSettings;
 import org.haarbiter.member.MemberMain;
 import org.haarbiter.member.core.Bindings;
 import org.haarbiter.member.derived.DerivedStores;
@@ -62,6 +64,10 @@ class MemberServerTest {
 
     @BeforeEach
     void start() throws Exception {
+        start("");
+    }
+
+    private void start(String extraSettings) throws Exception {
         ServerSocket unresponsive = new ServerSocket(0, 500, InetAddress.getLoopbackAddress());
         resources.add(unresponsive);
         Path credentials = Files.createFile(
@@ -70,7 +76,8 @@ class MemberServerTest {
         Files.writeString(credentials, "user: member\npassword: x\n");
         String listen = FreeEndpoint.at("127.0.0.1").toString();
         MemberSettings settings = MemberSettings.read(Files.writeString(
-                directory.resolve("member.yaml"), """
+                directory.resolve("member.yaml"),
+                extraSettings + """
                 listen: "%s"
                 credentials-file: member-credentials.yaml
                 retry-timeout-millis: %d
@@ -190,9 +197,43 @@ class MemberServerTest {
         assertThat(isAuthenticated()).isTrue();
         assertThat(isAuthenticated("Authorization", "Bearer old-token-of-orders"))
                 .isFalse();
-        assertThat(TrafficReport.fetch(HostPort.parse(URI.create(url).getAuthority()))
-                        .toTable())
+        for (String page : List.of("/traffic", "/metrics")) {
+            assertThat(send("GET", page).join().statusCode()).as(page).isEqualTo(401);
+        }
+        assertThat(TrafficReport.fetch(URI.create(url), "new-token-of-orders").toTable())
                 .containsPattern("(?m)^orders +100 +0 +\\d +\\d +2 +0$");
+    }
+
+    @Test
+    void tokensNeedTlsBeyondLoopback() throws Exception {
+        writeTokens("a", "the-token-of-orders");
+        String callers = "callers: {orders: {token-file: a, rate: 100}}\n";
+        String exposed =
+                Files.readString(directory.resolve("member.yaml")).replaceFirst("127.0.0.1", "10.0.1.80") + callers;
+        Path file = Files.writeString(directory.resolve("exposed.yaml"), exposed);
+        assertThatThrownBy(() -> MemberSettings.read(file))
+                .hasMessageContainingAll("tls: missing", "10.0.1.80", "allow-plaintext");
+        assertThat(MemberSettings.read(Files.writeString(file, exposed + "allow-plaintext: true"))
+                        .tls())
+                .isNull();
+
+        stop();
+        resources.clear();
+        Files.delete(directory.resolve("member-credentials.yaml"));
+        TlsSettings tls = new TestCa(directory, "ca").issue("service", "EC", "ip:127.0.0.1");
+        start(callers + "tls: {certificate: %s, key: %s, ca: %s}\n".formatted(tls.certificate(), tls.key(), tls.ca()));
+        SSLContext original = SSLContext.getDefault();
+        resources.add(() -> SSLContext.setDefault(original));
+        String token = "--token-file=" + directory.resolve("a");
+        String ca = "--ca-file=" + tls.ca();
+        assertThat(MemberMain.execute("traffic", "--url=" + url, token))
+                .as("plain HTTP")
+                .isNotZero();
+        assertThat(MemberMain.execute("traffic", "--url=" + url.replace("http", "https"), ca))
+                .as("without a token")
+                .isNotZero();
+        assertThat(MemberMain.execute("--config=" + directory.resolve("member.yaml"), "traffic", ca, token))
+                .isZero();
     }
 
     @Test
@@ -214,7 +255,10 @@ class MemberServerTest {
         }
         reloader.accept(Files.writeString(directory.resolve("changed.yaml"), "stream: {name-servers: ['a:1']}"));
         assertThat(isAuthenticated()).isFalse();
-        assertThat(send("GET", "/metrics").join().body()).contains("member_config_last_reload_successful 0");
+        assertThat(send("GET", "/metrics", "Authorization", "Bearer the-token-of-orders")
+                        .join()
+                        .body())
+                .contains("member_config_last_reload_successful 0");
     }
 
     /** No two requests have the same member or the same encoding of the account. */

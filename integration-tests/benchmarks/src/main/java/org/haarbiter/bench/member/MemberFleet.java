@@ -410,6 +410,8 @@ public final class MemberFleet implements AutoCloseable {
                 URLConnection connection =
                         URI.create(centre.url() + path).toURL().openConnection();
                 connection.setReadTimeout((int) TIMEOUT.toMillis());
+                // A service without callers ignores it.
+                connection.setRequestProperty("Authorization", "Bearer " + SearchClients.token("orders"));
                 try (InputStream in = connection.getInputStream()) {
                     return new String(in.readAllBytes(), StandardCharsets.UTF_8);
                 }

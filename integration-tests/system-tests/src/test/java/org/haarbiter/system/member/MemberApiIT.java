@@ -165,7 +165,7 @@ class MemberApiIT {
     }
 
     private static CallerTraffic traffic(String caller) throws IOException {
-        return TrafficReport.fetch(SERVICE).callers().stream()
+        return TrafficReport.fetch(URI.create("http://" + SERVICE), SearchClients.token(ORDERS)).callers().stream()
                 .filter(row -> row.caller().equals(caller))
                 .findFirst()
                 .orElseThrow();
@@ -328,6 +328,10 @@ class MemberApiIT {
     void nginxLimitsOnlyOtherCentres() throws Exception {
         Path directory = Files.createDirectory(RESOURCES.workDir().resolve("nginx"));
         String shipped = Files.readString(Checkout.root().resolve("conf/nginx-between-centres.conf"))
+                // This test's service has no TLS.
+                .replaceAll("(?m)^ +(proxy_)?ssl_.*", "")
+                .replace(" ssl;", ";")
+                .replace("https://", "http://")
                 .replace("10.0.1.80:8080", SERVICE.toString())
                 .replace("10.0.1.70", HOST)
                 .replace("10.0.1.", "127.0.219.")
