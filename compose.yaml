@@ -1,4 +1,4 @@
-# A trial on one machine, without TLS: docs/tutorials/docker-compose.md. Build the images first, with scripts/build-images.sh.
+# A trial on one machine: docs/tutorials/docker-compose.md. Build the images first, with scripts/build-images.sh.
 # Each member is three containers, like a Kubernetes pod: the watchdog owns the pid and network namespaces, and the server and its agent join them.
 name: ha-arbiter
 
@@ -9,13 +9,17 @@ x-container: &container
   restart: unless-stopped
 
 x-conf: &conf ./conf:/etc/ha-arbiter:ro
+# Every user of this host can reach the containers' addresses. Only those who may use Docker can read these keys and passwords.
 x-credentials: &credentials credentials:/run/credentials:ro
+x-master-credentials: &master-credentials master-credentials:/run/credentials:ro
+x-after-credentials: &after-credentials {credentials: {condition: service_completed_successfully}}
 
 x-master: &master
   <<: *container
   image: ${HA_IMAGE_PREFIX:-ha-arbiter/}master:0.1.0
   pull_policy: never
   command: [--config, /etc/ha-arbiter/containers/ha-master.yaml]
+  depends_on: *after-credentials
   stop_grace_period: 25s
   # Like Nice=-10 in the systemd units: database load must not delay a failover.
   cpu_shares: 8192
@@ -38,7 +42,7 @@ x-watchdog: &watchdog
   # A failover of MySQL or MariaDB waits for a replica that is looking up the old primary's name.
   dns_opt: ["timeout:1", "attempts:1"]
   healthcheck: {disable: true}
-  depends_on: {credentials: {condition: service_completed_successfully}}
+  depends_on: *after-credentials
 
 x-server: &server
   <<: *container
@@ -86,8 +90,11 @@ x-hactl: &hactl
   pull_policy: never
   restart: "no"
   healthcheck: {disable: true}
-  environment: {HA_MASTERS: "master-1:7301,master-2:7301,master-3:7301"}
-  volumes: [*conf]
+  environment:
+    HA_MASTERS: master-1:7301,master-2:7301,master-3:7301
+    HA_CA: /run/credentials/ca.crt
+    HA_TOKEN_FILE: /run/credentials/admin.token
+  volumes: [*conf, "admin-credentials:/run/credentials:ro"]
 
 x-client: &client
   <<: *container
@@ -101,7 +108,13 @@ services:
     user: "0:0"
     cap_add: [CHOWN]
     entrypoint: [bash, /etc/ha-arbiter/containers/create-credentials.sh]
-    volumes: [*conf, "credentials:/run/credentials"]
+    environment: *master-environment
+    volumes:
+      - *conf
+      - ./scripts/make-certs.sh:/usr/local/bin/make-certs.sh:ro
+      - credentials:/run/credentials/members
+      - master-credentials:/run/credentials/masters
+      - admin-credentials:/run/credentials/admin
   first-primaries:
     <<: *hactl
     entrypoint: [bash, /etc/ha-arbiter/containers/promote-first.sh, mysql, redis]
@@ -129,7 +142,8 @@ services:
     image: ${HA_PROMETHEUS_IMAGE:-prom/prometheus:v3.5.0}
     restart: unless-stopped
     command: [--config.file=/etc/ha-arbiter/containers/prometheus.yml, --storage.tsdb.path=/prometheus]
-    volumes: [*conf, "prometheus:/prometheus"]
+    # Its user can read only the CA's certificate.
+    volumes: [*conf, *credentials, "prometheus:/prometheus"]
     ports: ["127.0.0.1:${HA_PROMETHEUS_PORT:-9090}:9090"]
   grafana:
     image: ${HA_GRAFANA_IMAGE:-grafana/grafana:12.1.0}
@@ -146,20 +160,20 @@ services:
     hostname: master-1
     environment: {<<: *master-environment, HOST_NUMBER: 11}
     networks: {default: {ipv4_address: "${HA_NETWORK:-172.29.47}.11"}}
-    volumes: [*conf, "master-1:/var/lib/ha-arbiter"]
+    volumes: [*conf, *master-credentials, "master-1:/var/lib/ha-arbiter"]
     ports: ["127.0.0.1:${HA_CONSOLE_PORT:-7301}:7301"]
   master-2:
     <<: *master
     hostname: master-2
     environment: {<<: *master-environment, HOST_NUMBER: 12}
     networks: {default: {ipv4_address: "${HA_NETWORK:-172.29.47}.12"}}
-    volumes: [*conf, "master-2:/var/lib/ha-arbiter"]
+    volumes: [*conf, *master-credentials, "master-2:/var/lib/ha-arbiter"]
   master-3:
     <<: *master
     hostname: master-3
     environment: {<<: *master-environment, HOST_NUMBER: 13}
     networks: {default: {ipv4_address: "${HA_NETWORK:-172.29.47}.13"}}
-    volumes: [*conf, "master-3:/var/lib/ha-arbiter"]
+    volumes: [*conf, *master-credentials, "master-3:/var/lib/ha-arbiter"]
 
   mysql-1-watchdog:
     <<: *sql-watchdog
@@ -291,6 +305,8 @@ networks:
 
 volumes:
   credentials:
+  master-credentials:
+  admin-credentials:
   prometheus:
   master-1:
   master-2:

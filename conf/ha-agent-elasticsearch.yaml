@@ -22,3 +22,12 @@ server:
   # ca-file: /etc/ha-arbiter/elasticsearch-ca.crt   # for HTTPS: the CA of the nodes' certificates, which must include the host of 'address'
   # probe-timeout-millis: 1500      # a node that does not respond for this long is considered hung
   # election-timeout-millis: 6000   # a cluster without an elected master node for this long is considered hung
+
+tls:                                # mutual TLS with the masters and the agents of the group; docs/how-to/security.md
+  certificate: /etc/ha-arbiter/north.crt   # must name ha-arbiter://members-eu/agent/orders/north
+  key: /etc/ha-arbiter/north.key           # renewed files are loaded without a restart
+  ca: /etc/ha-arbiter/ca.crt
+  revoked-serials-file: /etc/ha-arbiter/revoked-serials
+  # agent-name, master-name, verify-host: as in ha-master.yaml
+
+# allow-plaintext: true             # for a trial, instead of tls

@@ -17,3 +17,12 @@ engine: redis-cluster               # Redis 7.0 or newer with 'cluster-enabled y
 server:                             # 'socket' and 'tls' are as in ha-agent-redis.yaml
   credentials-file: /etc/ha-arbiter/agent-credentials.yaml          # 'user:' and 'password:', readable by its owner only
   leases: false                     # true allows an automatic takeover, and needs two settings on the node
+
+tls:                                # mutual TLS with the masters and the agents of the group; docs/how-to/security.md
+  certificate: /etc/ha-arbiter/cache-1-a.crt   # must name ha-arbiter://members-eu/agent/cache-1/cache-1-a
+  key: /etc/ha-arbiter/cache-1-a.key           # renewed files are loaded without a restart
+  ca: /etc/ha-arbiter/ca.crt
+  revoked-serials-file: /etc/ha-arbiter/revoked-serials
+  # agent-name, master-name, verify-host: as in ha-master.yaml
+
+# allow-plaintext: true             # for a trial, instead of tls

@@ -30,3 +30,12 @@ server:
   #   key: /etc/ha-arbiter/redis-client.key
   #   ca: /etc/ha-arbiter/redis-ca.crt
   #   verify-host: true             # the server's certificate must include the host of 'address'
+
+tls:                                # mutual TLS with the masters and the agents of the group; docs/how-to/security.md
+  certificate: /etc/ha-arbiter/cache-0001-a.crt   # must name ha-arbiter://members-eu/agent/cache-0001/cache-0001-a
+  key: /etc/ha-arbiter/cache-0001-a.key           # renewed files are loaded without a restart
+  ca: /etc/ha-arbiter/ca.crt
+  revoked-serials-file: /etc/ha-arbiter/revoked-serials
+  # agent-name, master-name, verify-host: as in ha-master.yaml
+
+# allow-plaintext: true             # for a trial, instead of tls

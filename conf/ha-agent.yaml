@@ -44,9 +44,11 @@ server:
   # backup-port: 7404               # MariaDB: the port on the host of 'address' where this agent serves backups; the same
   #                                 # in the whole group
 
-# tls:                              # mutual TLS with the masters and the agents of the group; docs/how-to/security.md
-#   certificate: /etc/ha-arbiter/shard-0001-a.crt   # must name ha-arbiter://members-eu/agent/shard-0001/shard-0001-a
-#   key: /etc/ha-arbiter/shard-0001-a.key           # renewed files are loaded without a restart
-#   ca: /etc/ha-arbiter/ca.crt
-#   revoked-serials-file: /etc/ha-arbiter/revoked-serials
-#   # agent-name, master-name, verify-host: as in ha-master.yaml
+tls:                                # mutual TLS with the masters and the agents of the group; docs/how-to/security.md
+  certificate: /etc/ha-arbiter/shard-0001-a.crt   # must name ha-arbiter://members-eu/agent/shard-0001/shard-0001-a
+  key: /etc/ha-arbiter/shard-0001-a.key           # renewed files are loaded without a restart
+  ca: /etc/ha-arbiter/ca.crt
+  revoked-serials-file: /etc/ha-arbiter/revoked-serials
+  # agent-name, master-name, verify-host: as in ha-master.yaml
+
+# allow-plaintext: true             # for a trial, instead of tls

@@ -107,17 +107,18 @@ dns:                                # omit this section if the arbiter manages n
 #     # regions: [north, south]
 #     # regions-file: /etc/ha-arbiter/regions   # lines of NETWORK REGION, such as 10.1.0.0/16 north
 
-# tls:                              # mutual TLS with agents and between masters, and HTTPS; without it, use loopback or a private network
-#   certificate: /etc/ha-arbiter/m1.crt   # renewed files are loaded without a restart
-#   key: /etc/ha-arbiter/m1.key
-#   ca: /etc/ha-arbiter/ca.crt
-#   revoked-serials-file: /etc/ha-arbiter/revoked-serials # serial numbers of revoked certificates, one per line; may be empty
-#   # master-name: "ha-arbiter://{cluster}/master/{name}"          # the names that identify the certificates of masters
-#   # agent-name: "ha-arbiter://{cluster}/agent/{group}/{member}"  # and of agents; the same on masters and agents
-#   verify-host: true
+tls:                                # mutual TLS with agents and between masters, and HTTPS; docs/how-to/security.md creates the files
+  certificate: /etc/ha-arbiter/m1.crt   # renewed files are loaded without a restart
+  key: /etc/ha-arbiter/m1.key
+  ca: /etc/ha-arbiter/ca.crt
+  revoked-serials-file: /etc/ha-arbiter/revoked-serials # serial numbers of revoked certificates, one per line; may be empty
+  # master-name: "ha-arbiter://{cluster}/master/{name}"          # the names that identify the certificates of masters
+  # agent-name: "ha-arbiter://{cluster}/agent/{group}/{member}"  # and of agents; the same on masters and agents
+  # verify-host: true
 
-# access:                           # access control for the admin port (docs/how-to/security.md); required with tls. Without tls, every client
-#                                   # that reaches the port has full access
-#   certificates: {alice: admin, "OU=dba": operator, prometheus: viewer}   # by a name in the certificate, or its organizational unit
-#   tokens-file: /etc/ha-arbiter/tokens   # lines of NAME ROLE SHA256-OF-TOKEN, readable by its owner only; changes apply immediately
-#   anonymous-metrics: false        # if true, /metrics needs no authentication, like /health and /leader
+access:                             # access control for the admin port; required with tls
+  certificates: {alice: admin, "OU=dba": operator, prometheus: viewer}   # by a name in the certificate, or its organizational unit
+  # tokens-file: /etc/ha-arbiter/tokens   # lines of NAME ROLE SHA256-OF-TOKEN, readable by its owner only; changes apply immediately
+  # anonymous-metrics: false        # if true, /metrics needs no authentication, like /health and /leader
+
+# allow-plaintext: true             # for a trial, instead of tls and access: every client that reaches a port controls all groups

@@ -105,7 +105,7 @@
             <configuration>
               <container>
                 <args><arg>--config</arg><arg>/etc/ha-arbiter/ha-master.yaml</arg></args>
-                <environment><HA_HEALTH_URL>http://{host}:7301/health</HA_HEALTH_URL></environment>
+                <environment><HA_HEALTH_URL>https://{host}:7301/health</HA_HEALTH_URL></environment>
               </container>
             </configuration>
           </plugin>

@@ -7,8 +7,14 @@ masters:
   master-3: {raft: "master-3:7101", agents: "master-3:7201", admin: "master-3:7301", site: west}
 data-directory: /var/lib/ha-arbiter/raft
 audit-file: /var/lib/ha-arbiter/audit.jsonl
+tls:
+  certificate: /run/credentials/${env:HOSTNAME}.crt
+  key: /run/credentials/${env:HOSTNAME}.key
+  ca: /run/credentials/ca.crt
+  revoked-serials-file: /run/credentials/revoked-serials
+access: {tokens-file: /run/credentials/tokens, anonymous-metrics: true}
 console:
-  address: http://localhost:${env:CONSOLE_PORT}
+  address: https://localhost:${env:CONSOLE_PORT}
   links: {Grafana: "http://localhost:${env:GRAFANA_PORT}/d/ha-arbiter?var-group={group}"}
 dns:
   provider: embedded

@@ -3,6 +3,8 @@ global: {scrape_interval: 5s, evaluation_interval: 5s}
 rule_files: [/etc/ha-arbiter/prometheus/rules.yml]
 scrape_configs:
   - job_name: ha-master
+    scheme: https
+    tls_config: {ca_file: /run/credentials/ca.crt}
     static_configs:
       - targets: ["master-1:7301", "master-2:7301", "master-3:7301"]
   - job_name: ha-agent

@@ -2,10 +2,12 @@
 # Starts a server fenced: start-server.sh mysql|mariadb|redis [--initialize-only].
 # Creates its accounts, for SQL servers only in an empty data directory.
 # It replaces the official images' entry points, which cannot initialize a server that starts read-only.
-# APP_PASSWORD is the password of the account 'app'.
+# APP_PASSWORD is the password of the account 'app'. /run/credentials has the other passwords, ca.crt, and $HOSTNAME.crt with its key.
 set -euo pipefail
 conf=/etc/ha-arbiter
 data=/var/lib/mysql
+ca=/run/credentials/ca.crt
+own=/run/credentials/$HOSTNAME
 password() { sed -n 's/^password: //p' "/run/credentials/$1.yaml"; }
 agent=$(password agent)
 replication=$(password replication)
@@ -60,7 +62,8 @@ await_agent() {
 }
 
 sql_options=(--datadir="$data" --socket="$data/mysql.sock" --pid-file=/tmp/mysqld.pid
-  --log-bin=binlog --relay-log=relay --skip-name-resolve --event-scheduler=DISABLED)
+  --log-bin=binlog --relay-log=relay --skip-name-resolve --event-scheduler=DISABLED
+  --ssl-ca="$ca" --ssl-cert="$own.crt" --ssl-key="$own.key")
 case ${1:-} in
   mysql)
     if is_new; then
@@ -88,11 +91,16 @@ case ${1:-} in
     ;;
   redis)
     umask 077
-    # docs/tutorials/first-redis-group.md explains each line. The agent reads the file too.
+    # docs/tutorials/first-redis-group.md and docs/how-to/security.md explain each line. The agent reads the file too.
     cat >/data/redis.conf <<CONF
 dir /data
 appendonly yes
 unixsocket /data/redis.sock
+tls-port 6380
+tls-cert-file $own.crt
+tls-key-file $own.key
+tls-ca-cert-file $ca
+tls-replication yes
 replicaof 127.0.0.1 1
 masteruser repl
 masterauth $replication

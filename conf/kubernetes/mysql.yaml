@@ -1,9 +1,10 @@
-# A MySQL group of three with sidecar agents, without TLS: a sample for docs/how-to/containers.md, which says what was tested.
+# A MySQL group of three with sidecar agents: a sample for docs/how-to/containers.md, which says what was tested.
 # It needs Kubernetes 1.29, the ConfigMap mysql-server and the Secret mysql-credentials.
 apiVersion: v1
 kind: ConfigMap
 metadata: {name: mysql-agent}
 data:
+  revoked-serials: ""
   ha-agent.yaml: |
     group: mysql
     member: ${env:HOSTNAME}
@@ -14,13 +15,18 @@ data:
     state-directory: /var/lib/ha-arbiter/agent
     metrics: 0.0.0.0:9101
     health: 0.0.0.0:9201
+    tls:
+      certificate: /run/credentials/${env:HOSTNAME}.crt
+      key: /run/credentials/${env:HOSTNAME}.key
+      ca: /run/credentials/ca.crt
+      revoked-serials-file: /etc/ha-arbiter/revoked-serials
     engine: mysql
     server:
       socket: /var/lib/mysql/mysql.sock
       data-directory: /var/lib/mysql
       credentials-file: /run/credentials/agent.yaml
       replication-credentials-file: /run/credentials/replication.yaml
-      replication-tls: disabled
+      replication-ca-file: /run/credentials/ca.crt
 ---
 # The members' stable names.
 apiVersion: v1
@@ -40,6 +46,20 @@ spec:
   selector: {app: mysql}
   ports: [{name: mysql, port: 3306}]
 ---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata: {name: mysql}
+spec:
+  podSelector: {matchLabels: {app: mysql}}
+  policyTypes: [Ingress]
+  ingress:
+    - from: [{podSelector: {matchLabels: {app: mysql}}}]
+      ports: [{port: 3306}, {port: 7401}]
+    - from: [{podSelector: {matchLabels: {mysql-client: "true"}}}]
+      ports: [{port: 3306}]
+    - from: [{podSelector: {matchLabels: {ha-arbiter/client: "true"}}}]
+      ports: [{port: 9101}]
+---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata: {name: mysql}
@@ -51,7 +71,7 @@ spec:
   updateStrategy: {type: OnDelete}
   selector: {matchLabels: {app: mysql}}
   template:
-    metadata: {labels: {app: mysql}}
+    metadata: {labels: {app: mysql, ha-arbiter/agent: "true"}}
     spec:
       # The agent must see and kill the server, and neither may be PID 1.
       shareProcessNamespace: true
@@ -67,10 +87,15 @@ spec:
           requiredDuringSchedulingIgnoredDuringExecution:
             - {topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: mysql}}}
       initContainers:
-        # A Secret's files are readable by the group, which the agent rejects.
+        # A Secret's files are readable by the group, which the agent rejects. The member also gets no other pod's key.
         - name: credentials
           image: ha-arbiter/agent:0.1.0
-          command: [install, -m, "0600", /run/secret/agent.yaml, /run/secret/replication.yaml, /run/credentials]
+          command:
+            - bash
+            - -ec
+            - |
+              install -m 0600 /run/secret/{agent.yaml,replication.yaml,ca.crt} /run/credentials
+              for type in crt key; do install -m 0600 "/run/secret/agent-mysql-$HOSTNAME.$type" "/run/credentials/$HOSTNAME.$type"; done
           securityContext: &unprivileged {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
           volumeMounts:
             - {name: secret, mountPath: /run/secret}

@@ -10,9 +10,10 @@ RUN jlink --output /opt/java --no-header-files --no-man-pages --add-modules \
   && /opt/java/bin/java -Xshare:dump >/dev/null
 
 FROM ${OS_IMAGE}
-# RocksDB needs libstdc++, and the health check needs curl. Any user may create a state directory in /var/lib/ha-arbiter.
+# RocksDB needs libstdc++, the health check curl, and the certificates of compose.yaml openssl.
+# Any user may create a state directory in /var/lib/ha-arbiter.
 # A new volume gets its owner from the image of the container that declares it, which for the servers' data is the watchdog's.
-RUN apt-get update && apt-get install -y --no-install-recommends curl libstdc++6 && apt-get clean && rm -rf /var/lib/apt/lists/* \
+RUN apt-get update && apt-get install -y --no-install-recommends curl libstdc++6 openssl && apt-get clean && rm -rf /var/lib/apt/lists/* \
   && install -d -m 1777 /var/lib/ha-arbiter && install -d /etc/ha-arbiter && install -d -o 999 -g 999 /var/lib/mysql /data
 # hactl records its user's name in the audit log.
 RUN getent passwd 999 || echo 'ha-arbiter:x:999:999::/tmp:/usr/sbin/nologin' >>/etc/passwd

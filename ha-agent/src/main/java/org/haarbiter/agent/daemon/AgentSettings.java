@@ -18,6 +18,7 @@ import org.haarbiter.common.settings.SettingsException;
 import org.haarbiter.common.settings.SettingsReader;
 import org.haarbiter.common.settings.SettingsSection;
 import org.haarbiter.common.settings.Timing;
+import org.haarbiter.common.tls.PlaintextSetting;
 import org.haarbiter.common.tls.TlsSettings;
 import org.jspecify.annotations.Nullable;
 
@@ -34,7 +35,7 @@ import org.jspecify.annotations.Nullable;
  *     0 for never
  * @param virtualIps the addresses that the host holds while its server is the primary; empty for none
  * @param server the server's engine and connection settings
- * @param tls the TLS settings for connections to the masters; null for plaintext, only on loopback or a private network
+ * @param tls the TLS settings for connections to the masters; null for plaintext
  * @param log the log level and format
  */
 public record AgentSettings(
@@ -94,6 +95,11 @@ public record AgentSettings(
                 root.hostPort("agent-address"),
                 root.flag("electable", true));
         List<HostPort> masters = root.hostPorts("masters", 1, 14);
+        PlaintextSetting.read(
+                root,
+                tls.isPresent(),
+                Stream.concat(Stream.of(identity.agent()), masters.stream()).toList(),
+                "any host could pose as a master or as another agent");
         HostPort metrics = root.has("metrics") ? root.hostPort("metrics") : null;
         HostPort health = root.has("health") ? root.hostPort("health") : null;
         int clientEvictionMillis = root.intAt("client-eviction-millis", DEFAULT_CLIENT_EVICTION_MILLIS, 0, 3_600_000);

@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.util.List;
 import org.haarbiter.agent.engine.elasticsearch.ElasticsearchSettings;
 import org.haarbiter.agent.engine.mysql.SqlEngineSettings;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
@@ -31,6 +32,7 @@ class AgentSettingsTest {
             masters: ["10.0.1.11:7201"]
             state-directory: state
             timing: {profile: normal}
+            allow-plaintext: true
             """;
 
     @TempDir
@@ -126,6 +128,20 @@ class AgentSettingsTest {
                 .orElseThrow();
         String server = "engine: redis\nserver: {credentials-file: agent.yaml}\n";
         assertThat(read(line.substring(1) + "\n" + server).health()).isNotNull();
+    }
+
+    @Test
+    void plaintextBeyondLoopbackNeedsTheSetting() throws IOException {
+        String exposed =
+                COMMON.replace("allow-plaintext: true", "engine: redis\nserver: {credentials-file: agent.yaml}");
+        Path file = directory.resolve("plain.yaml");
+        for (String host : List.of("10.0.1.21", "10.0.1.11")) {
+            assertThatThrownBy(() -> AgentSettings.read(Files.writeString(file, exposed.replace(host, "127.0.0.1"))))
+                    .hasMessageContainingAll("tls: missing", "'allow-plaintext: true'");
+        }
+        assertThat(AgentSettings.read(Files.writeString(file, exposed.replace("10.0.1.", "127.0.0.")))
+                        .tls())
+                .isNull();
     }
 
     @Test

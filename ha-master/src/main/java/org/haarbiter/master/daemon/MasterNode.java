@@ -290,6 +290,7 @@ public final class MasterNode implements AutoCloseable {
         if (tls != null) {
             certReloader = new CertificateReloader(tls);
         }
+        Stream.ofNullable(plaintextProblem()).forEach(problem -> LOG.warn("{}", problem.message()));
         startWarmup();
         admission.announce(roster);
         loop.start();
@@ -375,7 +376,7 @@ public final class MasterNode implements AutoCloseable {
 
     private static Authorizer createAuthorizer(MasterSettings settings) {
         MasterSettings.AccessSettings accessSettings = settings.security().access();
-        HostPort admin = settings.self().admin();
+
         Set<String> hosts = Stream.concat(
                         settings.masters().values().stream()
                                 .map(master -> master.admin().host().toLowerCase(Locale.ROOT)),
@@ -397,12 +398,16 @@ public final class MasterNode implements AutoCloseable {
             // A settings file cannot have TLS without roles. Settings built in code fail closed.
             return Authorizer.of(tls.rules(), new TreeMap<>(), null, false, hosts);
         }
-        if (!admin.onLoopback()) {
-            LOG.warn(
-                    "admin {}: every client that reaches the admin port has the admin role (set 'tls' and 'access', or use a loopback address)",
-                    admin);
-        }
         return Authorizer.allowAll(hosts);
+    }
+
+    private @Nullable Problem plaintextProblem() {
+        return settings.security().allowPlaintext()
+                ? Problem.warning(
+                        ProblemCode.ACCESS_UNRESTRICTED,
+                        "This master has 'allow-plaintext: true', so every client that reaches its ports can control all groups.",
+                        "Replace that setting with a section 'tls' on all masters and agents (docs/how-to/security.md).")
+                : null;
     }
 
     /**
@@ -531,6 +536,7 @@ public final class MasterNode implements AutoCloseable {
         Stream.of(
                         audit.problem(),
                         authorizer.problem(),
+                        plaintextProblem(),
                         descriptors.problem(),
                         log.diskProblem(),
                         caProblem(),
@@ -547,8 +553,8 @@ public final class MasterNode implements AutoCloseable {
             Stream.ofNullable(sentinelCertificateProblem(settings, tls.ownNames()))
                     .forEach(problems::add);
         }
-        // Without TLS, the operator has chosen to trust the network. Without Redis groups the port reveals no server.
-        if (settings.security().tls() != null
+        // The warning about plaintext covers this port. Without Redis groups it reveals no server.
+        if (!settings.security().allowPlaintext()
                 && loop.state().groups().values().stream()
                         .anyMatch(group -> group.protocol() == ReplicationProtocol.REDIS)) {
             Stream.ofNullable(sentinelAccessProblem(settings)).forEach(problems::add);
@@ -558,12 +564,13 @@ public final class MasterNode implements AutoCloseable {
     }
 
     /**
-     * The problems that this master reports to the leader: those that threaten its place in the quorum or its backups.
+     * The problems that this master reports to the leader: those that threaten the quorum or its backups.
      * Thread-safe; does not block.
      */
     private List<Problem> quorumProblems() {
         CertificateReloader reloader = certReloader;
         return Stream.of(
+                        plaintextProblem(),
                         log.diskProblem(),
                         caProblem(),
                         descriptors.problem(),

@@ -10,6 +10,7 @@ import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.haarbiter.common.api.DnsView;
 import org.haarbiter.common.api.PolicyPatch;
 import org.haarbiter.common.logging.LogSettings;
@@ -23,6 +24,7 @@ import org.haarbiter.common.settings.SettingsReader;
 import org.haarbiter.common.settings.SettingsSection;
 import org.haarbiter.common.settings.Timing;
 import org.haarbiter.common.time.Ticker;
+import org.haarbiter.common.tls.PlaintextSetting;
 import org.haarbiter.common.tls.TlsDirectory;
 import org.haarbiter.common.tls.TlsSettings;
 import org.haarbiter.dns.DnsProvider;
@@ -146,14 +148,15 @@ public record MasterSettings(
      *
      * @param sentinelCredentials the credentials required from Redis Sentinel clients; null for none
      * @param sentinelTls true if the Sentinel port uses TLS, which requires {@code sentinelCredentials} and {@code tls}
-     * @param tls the TLS settings for agents, Raft and the admin port; null for plain text, only on loopback or a
-     *     private network
+     * @param tls the TLS settings for agents, Raft and the admin port; null for plaintext
+     * @param allowPlaintext true if the operator allows plaintext on other addresses than loopback
      * @param access the access rules of the admin port; null if unset, which the settings file allows only without TLS
      */
     public record Security(
             @Nullable Credentials sentinelCredentials,
             boolean sentinelTls,
             @Nullable TlsSettings tls,
+            boolean allowPlaintext,
             @Nullable AccessSettings access) {}
 
     /**
@@ -341,6 +344,13 @@ public record MasterSettings(
                         sentinelCredentials(root),
                         sentinelTls(root, tls.isPresent()),
                         TlsSettings.readForArbiter(tls, root.name("cluster-id")),
+                        PlaintextSetting.read(
+                                root,
+                                tls.isPresent(),
+                                masters.values().stream()
+                                        .flatMap(master -> Stream.of(master.raft(), master.agents(), master.admin()))
+                                        .toList(),
+                                "every client that reaches a master could control all groups"),
                         access(access, tls.isPresent(), masters.get(name))),
                 hooks(root.section("hooks")),
                 ReportSettings.read(root.section("reports")),

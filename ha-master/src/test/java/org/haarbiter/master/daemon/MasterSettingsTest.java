@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
+import java.util.regex.Pattern;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
@@ -48,13 +49,19 @@ class MasterSettingsTest {
 
     private MasterSettings read(String masters, String name, String extraYaml) throws IOException {
         Path file = directory.resolve("ha-master.yaml");
-        Files.writeString(file, masters + """
+        Files.writeString(
+                file,
+                masters
+                        + """
                 cluster-id: members-eu
                 name: %s
                 data-directory: raft
                 audit-file: audit.jsonl
                 timing: {profile: fast}
-                %s""".formatted(name, extraYaml));
+                %s%s""".formatted(
+                                name,
+                                Pattern.compile("(?m)^tls:").matcher(extraYaml).find() ? "" : "allow-plaintext: true\n",
+                                extraYaml));
         return MasterSettings.read(file);
     }
 
@@ -94,6 +101,7 @@ class MasterSettingsTest {
         Files.writeString(file, sample.replace("/etc/ha-arbiter/zone-key.yaml", key.toString()));
         MasterSettings settings = MasterSettings.read(file);
         assertThat(settings.masters()).containsOnlyKeys("m1", "m2", "m3");
+        assertThat(settings.security().tls()).isNotNull();
         assertThat(settings.sentinel()).isNull();
         assertThat(settings.decisions().policies().semiSync()).isEqualTo(Policy.LOSSLESS);
     }
@@ -126,6 +134,57 @@ class MasterSettingsTest {
         Files.setPosixFilePermissions(before, PosixFilePermissions.fromString("rwx------"));
         Files.setPosixFilePermissions(after, PosixFilePermissions.fromString("rwx------"));
         assertThat(read(MASTERS, "m1", lines).hooks()).isEqualTo(new HookSettings(before, after, 10_000, true, 0));
+    }
+
+    @Test
+    void plaintextBeyondLoopbackNeedsTheSetting() throws IOException {
+        String loopback = """
+                cluster-id: test
+                name: m1
+                masters:
+                  m1: {raft: "127.0.0.1:7101", agents: "localhost:7201", admin: "[::1]:7301"}
+                  m2: {raft: "127.0.0.2:7101", agents: "127.0.0.2:7201", admin: "127.0.0.2:7301"}
+                join: true
+                data-directory: raft
+                audit-file: audit.jsonl
+                """;
+        Path file = directory.resolve("plain.yaml");
+        assertThat(MasterSettings.read(Files.writeString(file, loopback))
+                        .security()
+                        .allowPlaintext())
+                .isFalse();
+        for (String host : List.of("127.0.0.1", "localhost", "[::1]", "127.0.0.2")) {
+            String exposed = loopback.replace(host, "0.0.0.0");
+            assertThatThrownBy(() -> MasterSettings.read(Files.writeString(file, exposed)))
+                    .hasMessageContainingAll("tls: missing", "0.0.0.0", "'allow-plaintext: true'");
+            assertThat(MasterSettings.read(Files.writeString(file, exposed + "allow-plaintext: true"))
+                            .security()
+                            .allowPlaintext())
+                    .isTrue();
+        }
+        assertThatThrownBy(() -> read(MASTERS, "m1", "tls: {certificate: a, key: b, ca: c}\nallow-plaintext: true"))
+                .hasMessageContaining("must be omitted with a section 'tls'");
+    }
+
+    @Test
+    void containerSamplesUseTls() throws IOException {
+        writeSecret(directory.resolve("tokens"), "");
+        for (String name : List.of("containers/ha-master.yaml", "kubernetes/masters.yaml")) {
+            boolean kubernetes = name.startsWith("kubernetes");
+            String sample = Files.readString(Path.of("../conf", name));
+            String settings = (kubernetes
+                            ? sample.substring(sample.indexOf("    cluster-id:"), sample.indexOf("---"))
+                            : sample)
+                    .replace("${env:HOSTNAME}", kubernetes ? "ha-master-0" : "master-1")
+                    .replace("${env:NETWORK}", "10.0.0")
+                    .replaceAll("\\$\\{env:\\w+}", "11")
+                    .replace("/run/credentials", directory.toString());
+            assertThat(MasterSettings.read(Files.writeString(directory.resolve("sample.yaml"), settings))
+                            .security()
+                            .tls())
+                    .as(name)
+                    .isNotNull();
+        }
     }
 
     @Test
@@ -178,8 +237,8 @@ class MasterSettingsTest {
     void accessSampleIsValid() throws IOException {
         writeSecret(directory.resolve("tokens"), "ci operator " + "0".repeat(64) + "\n");
         String sample = Files.readString(Path.of("..", "conf", "ha-master.yaml"));
-        String lines = sample.substring(sample.indexOf("# tls:"))
-                .replaceAll("(?m)^# ?", "")
+        String lines = sample.substring(sample.indexOf("\ntls:"))
+                .replaceAll("(?m)^  # ", "  ")
                 .replace("/etc/ha-arbiter", directory.toString());
         MasterSettings settings = read(MASTERS, "m1", lines);
         assertThat(Objects.requireNonNull(settings.security().tls()).rules())

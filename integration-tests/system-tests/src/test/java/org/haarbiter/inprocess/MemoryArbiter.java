@@ -88,6 +88,9 @@ final class MemoryArbiter implements AutoCloseable {
     /** The admin API's access rules for masters that start later; null makes every caller an admin. */
     MasterSettings.@Nullable AccessSettings access;
 
+    /** The master that is started with {@code allow-plaintext}; empty for none. */
+    String plaintextMaster = "";
+
     /** The login for the Sentinel ports of masters that start later, which then use TLS; null for neither. */
     @Nullable
     Credentials sentinelTlsLogin;
@@ -152,6 +155,7 @@ final class MemoryArbiter implements AutoCloseable {
                         sentinelTlsLogin,
                         sentinelTlsLogin != null,
                         tls(name, "ip:127.78.0.1,uri:ha-arbiter://memory/master/" + name),
+                        name.equals(plaintextMaster),
                         access),
                 hooks,
                 ReportSettings.DEFAULTS,

@@ -1,16 +1,18 @@
 package org.haarbiter.system.containers;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.haarbiter.testkit.cluster.ComposeStack.TIMEOUT;
 
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.URI;
+import java.net.URLConnection;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.util.ArrayList;
 import java.util.List;
-import org.haarbiter.common.model.HostPort;
+import javax.net.ssl.HttpsURLConnection;
 import org.haarbiter.system.SharedResources;
 import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.cluster.Checkout;
@@ -42,10 +44,13 @@ class MysqlContainersIT extends SidecarContract {
                 .forEach(up::add);
         stack().compose(up.toArray(String[]::new));
         stack().api().awaitRecovered("redis", ComposeStack.MEMBERS, TIMEOUT);
-        assertThat(get(ComposeStack.CONSOLE, "/")).contains("HA Arbiter");
+        assertThat(get("https://" + ComposeStack.CONSOLE + "/")).contains("HA Arbiter");
+        assertThatThrownBy(() -> get("https://" + ComposeStack.CONSOLE + "/v1/status"))
+                .as("a local user without the token")
+                .hasMessageContaining("401");
         Polling.await("Prometheus scrapes three masters and six agents", TIMEOUT)
                 .ignoreException(IOException.class)
-                .until(() -> get(ComposeStack.PROMETHEUS, "/api/v1/query?query=sum(up)")
+                .until(() -> get("http://" + ComposeStack.PROMETHEUS + "/api/v1/query?query=sum(up)")
                         .contains("\"9\""));
 
         StringBuilder output = new StringBuilder();
@@ -81,8 +86,12 @@ class MysqlContainersIT extends SidecarContract {
         stack().compose(up.toArray(String[]::new));
     }
 
-    private static String get(HostPort server, String path) throws IOException {
-        try (InputStream body = URI.create("http://" + server + path).toURL().openStream()) {
+    private String get(String url) throws IOException {
+        URLConnection connection = URI.create(url).toURL().openConnection();
+        if (connection instanceof HttpsURLConnection https) {
+            https.setSSLSocketFactory(stack().sockets());
+        }
+        try (InputStream body = connection.getInputStream()) {
             return new String(body.readAllBytes(), StandardCharsets.UTF_8);
         }
     }

@@ -52,7 +52,6 @@ class RedisContainersIT extends SidecarContract {
                         "-c",
                         """
                         set -e
-                        export HA_HEALTH_URL=https://{host}:7301/health
                         if ha-healthcheck; then exit 1; fi
                         ha-master init --directory /tmp/master --address "$(hostname -i)"
                         ha-master --config /tmp/master/ha-master.yaml &

@@ -528,7 +528,10 @@ class GettingStartedIT {
 
     private static ChildProcess startDaemon(String program, Path directory, String settings) throws IOException {
         Path file = Files.createDirectories(directory).resolve(program + ".yaml");
-        Files.writeString(file, settings);
+        // As the tutorials say: the sample's sections for TLS are replaced.
+        Files.writeString(
+                file,
+                withValues(settings.replaceAll("(?ms)^(tls|access):.*?\\n\\n", ""), Map.of("allow-plaintext", "true")));
         ChildProcess process = new ChildProcess(
                 directory.getFileName().toString(),
                 Host.local(),

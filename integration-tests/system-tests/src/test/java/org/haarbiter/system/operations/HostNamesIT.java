@@ -394,6 +394,7 @@ class HostNamesIT {
                 Files.createDirectories(workDir.resolve(name)).resolve("ha-master.yaml"),
                 """
                 cluster-id: names
+                allow-plaintext: true
                 name: %s
                 masters:
                 %s
@@ -442,6 +443,7 @@ class HostNamesIT {
                     site: north
                     address: "%2$s.test:%3$d"
                     agent-address: "%2$s.test:%4$d"
+                    allow-plaintext: true
                     masters: [%5$s]
                     state-directory: ../%1$s-state
                     client-eviction-millis: 1000

@@ -95,6 +95,8 @@ class ProtectRunningRedisGroupIT {
                     .contains("repl-backlog-size", "Sentinel");
             hosts.next("ha-master init", "");
             hosts.next("ha-agent join", "");
+            // The settings may have the secret names of renamed commands.
+            run(1, "stat -c '%U %G %a' /etc/ha-arbiter/agent-cache.yaml | grep -x 'root redis 640'");
             hosts.await(3, PRIMARY_AT_MASTER + " | grep 10.0.1.21");
             // As a Sentinel does whenever it reconfigures a server.
             run(2, REDIS + "CONFIG REWRITE | grep OK");

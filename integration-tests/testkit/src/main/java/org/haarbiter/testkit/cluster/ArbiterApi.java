@@ -15,6 +15,8 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
+import javax.net.ssl.HttpsURLConnection;
+import javax.net.ssl.SSLSocketFactory;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.AdminCommandBinder;
 import org.haarbiter.common.api.AuditLogView;
@@ -54,12 +56,21 @@ public final class ArbiterApi {
 
     private final List<HostPort> masters;
     private final Host host;
+    private final @Nullable Login login;
 
     private final ObjectMapper json = new ObjectMapper();
 
     private @Nullable IOException lastError;
 
+    /** How to reach masters that have TLS. */
+    record Login(SSLSocketFactory sockets, String token) {}
+
     public ArbiterApi(List<HostPort> masters, Host host) {
+        this(masters, host, null);
+    }
+
+    ArbiterApi(List<HostPort> masters, Host host, @Nullable Login login) {
+        this.login = login;
         this.masters = List.copyOf(masters);
         this.host = host;
     }
@@ -302,9 +313,15 @@ public final class ArbiterApi {
         }
     }
 
-    private static HttpURLConnection open(HostPort master, String path) throws IOException {
-        HttpURLConnection connection = (HttpURLConnection)
-                URI.create("http://" + master + path).toURL().openConnection();
+    private HttpURLConnection open(HostPort master, String path) throws IOException {
+        HttpURLConnection connection =
+                (HttpURLConnection) URI.create((login == null ? "http://" : "https://") + master + path)
+                        .toURL()
+                        .openConnection();
+        if (login != null) {
+            ((HttpsURLConnection) connection).setSSLSocketFactory(login.sockets());
+            connection.setRequestProperty("Authorization", "Bearer " + login.token());
+        }
         connection.setConnectTimeout(TIMEOUT_MILLIS);
         connection.setReadTimeout(TIMEOUT_MILLIS);
         connection.setInstanceFollowRedirects(false);

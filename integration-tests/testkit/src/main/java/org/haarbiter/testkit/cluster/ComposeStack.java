@@ -8,12 +8,16 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.stream.IntStream;
+import javax.net.ssl.SSLSocketFactory;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.tls.TlsContext;
 import org.haarbiter.testkit.Host;
 import org.haarbiter.testkit.TestAccount;
 import org.haarbiter.testkit.WriteWorkload;
 import org.haarbiter.testkit.cluster.TestClusterSpec.Engine;
+import org.jspecify.annotations.Nullable;
 import org.testcontainers.containers.ComposeContainer;
 
 /**
@@ -46,11 +50,7 @@ public final class ComposeStack implements AutoCloseable {
     private final Path workDir;
     private final Engine engine;
     private final ComposeContainer compose;
-    private final ArbiterApi api = new ArbiterApi(
-            IntStream.of(11, 12, 13)
-                    .mapToObj(host -> new HostPort(NETWORK + "." + host, 7301))
-                    .toList(),
-            Host.local());
+    private @Nullable ArbiterApi api;
     private String project = "";
 
     private ComposeStack(Path workDir, Engine engine) {
@@ -85,6 +85,7 @@ public final class ComposeStack implements AutoCloseable {
                     .getConfig()
                     .getLabels()
                     .getOrDefault("com.docker.compose.project", "");
+            stack.logIn();
             stack.promoteFirstPrimary();
             stack.awaitRecovered();
             return stack;
@@ -93,6 +94,25 @@ public final class ComposeStack implements AutoCloseable {
                 throw e;
             }
         }
+    }
+
+    private void logIn() throws IOException {
+        Files.writeString(workDir.resolve("ca.crt"), credential("ca.crt"));
+        api = new ArbiterApi(
+                IntStream.of(11, 12, 13)
+                        .mapToObj(host -> new HostPort(NETWORK + "." + host, 7301))
+                        .toList(),
+                Host.local(),
+                new ArbiterApi.Login(sockets(), credential("admin.token")));
+    }
+
+    private String credential(String file) throws IOException {
+        return compose("run", "--rm", "--entrypoint", "cat", "hactl", "/run/credentials/" + file);
+    }
+
+    /** Creates sockets that trust the stack's CA, and present no certificate. */
+    public SSLSocketFactory sockets() {
+        return TlsContext.trustingContext(workDir.resolve("ca.crt")).getSocketFactory();
     }
 
     /** Runs the script that gives a new group its first primary. */
@@ -110,7 +130,7 @@ public final class ComposeStack implements AutoCloseable {
     }
 
     public ArbiterApi api() {
-        return api;
+        return Objects.requireNonNull(api);
     }
 
     /** The members' names, which are also the services of their servers. */
@@ -122,7 +142,7 @@ public final class ComposeStack implements AutoCloseable {
 
     /** Waits until all members are healthy and caught up, and returns the primary's name. */
     public String awaitRecovered() {
-        return api.await(group(), "has recovered", TIMEOUT, view -> ArbiterApi.isRecovered(view, MEMBERS))
+        return api().await(group(), "has recovered", TIMEOUT, view -> ArbiterApi.isRecovered(view, MEMBERS))
                 .primary();
     }
 
