@@ -149,8 +149,8 @@ class TlsAcceptorTest {
     @Test
     void idleUnauthenticatedClientsDoNotBlockNewAddress() throws Exception {
         try (LinkServer server = server(Ticker.SYSTEM)) {
-            for (int i = 0; i < 4 * TlsAcceptor.UNKNOWN_BURST; i++) {
-                connectUnauthenticated("127.0.71." + (80 + i % 4));
+            for (int i = 0; i < 5 * TlsAcceptor.UNKNOWN_BURST; i++) {
+                connectUnauthenticated("127.0.71." + (80 + i % 5));
             }
             // One thread accepts the connections, in their order.
             try (Socket newcomer = connectUnauthenticated(HOST);

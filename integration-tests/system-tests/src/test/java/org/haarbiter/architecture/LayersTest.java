@@ -132,6 +132,16 @@ class LayersTest {
             .resideInAnyPackage("org.haarbiter.agent..", "org.haarbiter.cli..");
 
     @ArchTest
+    static final ArchRule AGENT_PASSES_NO_CAPABILITY_TO_A_CHILD = noClasses()
+            .that()
+            .resideInAPackage("org.haarbiter.agent..")
+            .and()
+            .resideOutsideOfPackage("org.haarbiter.agent.join")
+            .should()
+            .callMethod(ProcessBuilder.class, "start")
+            .because("only ChildProcesses drops the agent's capabilities");
+
+    @ArchTest
     static final ArchRule DNS_DEPENDS_ONLY_ON_COMMON = noClasses()
             .that()
             .resideInAPackage("org.haarbiter.dns..")
