@@ -7,7 +7,6 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import org.haarbiter.common.tls.TlsDirectory;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -44,23 +43,5 @@ class PathWalkTest {
             assertThat(PathWalk.of(sticky.resolve("master")).stop()).isEqualTo(PathWalk.Stop.END);
             assertThatThrownBy(() -> DirectoryOwner.become(sticky)).hasMessageContaining("other users can write it");
         }
-    }
-
-    @Test
-    void rootUsesNoKeyThroughAServiceUsersLink() throws IOException {
-        assumeTrue(System.getProperty("user.name").equals("root"), "needs root: it changes a directory's owner");
-        TlsDirectory victim = new TlsDirectory(create("victim", 0700));
-        victim.keyPair(victim.key());
-        Path home = Files.setAttribute(create("home", 0700), "unix:uid", 65_534);
-        TlsDirectory linked = new TlsDirectory(Files.createSymbolicLink(home.resolve("tls"), victim.path()));
-        TlsDirectory own = new TlsDirectory(home);
-        assertThat(own.keyPair(own.clientKey()).getPublic())
-                .isEqualTo(own.keyPair(own.clientKey()).getPublic());
-        Files.createSymbolicLink(own.key(), victim.key());
-
-        assertThatThrownBy(() -> own.keyPair(own.key())).hasMessageContaining("not a link");
-        assertThatThrownBy(() -> linked.keyPair(linked.key())).hasMessageContaining("not a link");
-        assertThatThrownBy(() -> linked.delete(linked.key())).hasMessageContaining("not a link");
-        assertThat(victim.key()).exists();
     }
 }

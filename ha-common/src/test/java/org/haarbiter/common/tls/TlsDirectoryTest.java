@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import java.io.IOException;
 import java.lang.reflect.Proxy;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -49,5 +50,23 @@ class TlsDirectoryTest {
                 .containsEntry("uid", 65_534)
                 .containsEntry("gid", 65_534)
                 .containsEntry("mode", 0100600);
+    }
+
+    @Test
+    void rootUsesNoKeyThroughAServiceUsersLink(@TempDir Path parent) throws IOException {
+        assumeTrue(System.getProperty("user.name").equals("root"), "needs root: it changes a directory's owner");
+        TlsDirectory victim = new TlsDirectory(Files.createDirectory(parent.resolve("victim")));
+        victim.keyPair(victim.key());
+        Path home = Files.setAttribute(Files.createDirectory(parent.resolve("home")), "unix:uid", 65_534);
+        TlsDirectory linked = new TlsDirectory(Files.createSymbolicLink(home.resolve("tls"), victim.path()));
+        TlsDirectory own = new TlsDirectory(home);
+        assertThat(own.keyPair(own.clientKey()).getPublic())
+                .isEqualTo(own.keyPair(own.clientKey()).getPublic());
+        Files.createSymbolicLink(own.key(), victim.key());
+
+        assertThatThrownBy(() -> own.keyPair(own.key())).hasMessageContaining("not a link");
+        assertThatThrownBy(() -> linked.keyPair(linked.key())).hasMessageContaining("not a link");
+        assertThatThrownBy(() -> linked.delete(linked.key())).hasMessageContaining("not a link");
+        assertThat(victim.key()).exists();
     }
 }
