@@ -119,7 +119,6 @@ public record TlsDirectory(Path path) {
      * writes it, and no other user can read it. Calls for the same file must not overlap.
      */
     public void write(Path file, String text) throws IOException {
-
         try (SecureDirectoryStream<Path> opened = open()) {
             PosixFileAttributes directory = attributes(opened);
             Path temp = Path.of(file.getFileName() + ".new");
