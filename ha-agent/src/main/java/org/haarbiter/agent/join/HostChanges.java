@@ -57,6 +57,11 @@ final class HostChanges {
         }
     }
 
+    /** Writes a file that only root can change, and only this group can read. An agent's settings have Redis's renamed commands. */
+    void writeForGroup(Path file, String text, String group) throws IOException, JoinException {
+        apply("write " + file, () -> replace(file, text, null, group));
+    }
+
     /** Deletes a file or a directory tree, if it exists. */
     void delete(Path path) throws IOException, JoinException {
         if (Files.exists(path, LinkOption.NOFOLLOW_LINKS)) {
@@ -87,11 +92,22 @@ final class HostChanges {
      * @param owner the only user who can read the file; null for a file of root that all users can read
      */
     static void replace(Path file, String text, @Nullable String owner) throws IOException {
+        replace(file, text, owner, null);
+    }
+
+    private static void replace(Path file, String text, @Nullable String owner, @Nullable String group)
+            throws IOException {
         Path directory = Files.createDirectories(Objects.requireNonNull(file.getParent()));
         Path temp = Files.createTempFile(directory, ".ha-arbiter", ".new");
         try {
             Files.writeString(temp, text);
-            if (owner == null) {
+            if (group != null) {
+                Files.setAttribute(
+                        temp,
+                        "posix:group",
+                        file.getFileSystem().getUserPrincipalLookupService().lookupPrincipalByGroupName(group));
+                Files.setPosixFilePermissions(temp, PosixFilePermissions.fromString("rw-r-----"));
+            } else if (owner == null) {
                 Files.setPosixFilePermissions(temp, PosixFilePermissions.fromString("rw-r--r--"));
             } else {
                 Files.setOwner(
@@ -108,6 +124,23 @@ final class HostChanges {
 
     static String unitProperty(String unit, String property) throws IOException, JoinException {
         return run("systemctl", "show", "--value", "--property=" + property, "--", unit);
+    }
+
+    /** As {@link #run}, as another user. That user can take the process over, so it gets neither root's terminal nor its variables. */
+    static String runAs(String user, String... command) throws IOException, JoinException {
+        return run(Stream.concat(
+                        Stream.of(
+                                "setsid",
+                                "--wait",
+                                "env",
+                                "-i",
+                                "PATH=/usr/sbin:/usr/bin:/sbin:/bin",
+                                "runuser",
+                                "-u",
+                                user,
+                                "--"),
+                        Stream.of(command))
+                .toArray(String[]::new));
     }
 
     /** Runs a command that must succeed, and returns its output. A unit's own timeouts bound systemctl. */
