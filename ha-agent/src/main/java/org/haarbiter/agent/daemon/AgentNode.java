@@ -23,15 +23,20 @@ import org.haarbiter.agent.core.HostStatus;
 import org.haarbiter.agent.core.MemberIdentity;
 import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.LogTruncator;
+import org.haarbiter.agent.engine.ManagedAccounts;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.common.join.CertificateRenewer;
+import org.haarbiter.common.join.JoinRoute;
+import org.haarbiter.common.join.JoinTransport;
 import org.haarbiter.common.model.ConnectivityFailure;
+import org.haarbiter.common.model.DataValidity;
 import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.common.model.HeartbeatResponse;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.PasswordTask;
 import org.haarbiter.common.model.PeerLeaseRequest;
 import org.haarbiter.common.model.PeerLeaseResponse;
 import org.haarbiter.common.model.Problem;
@@ -81,6 +86,7 @@ public final class AgentNode implements AutoCloseable {
     private final LinkLoop linkLoop;
     private final List<LinkClient> masters = new CopyOnWriteArrayList<>();
     private final @Nullable CertificateRenewer renewer;
+    private final @Nullable ReplicationPasswordKeeper passwordKeeper;
     private final PeerLinks peers;
 
     private final @Nullable CertificateReloader certificateReloader;
@@ -229,6 +235,8 @@ public final class AgentNode implements AutoCloseable {
         MasterListener listener = new MasterListener();
         TlsDirectory tlsDirectory = tls == null ? null : tls.directory();
         this.renewer = tls == null || tlsDirectory == null ? null : new CertificateRenewer(tls, tlsDirectory);
+        this.passwordKeeper =
+                tls == null || renewer == null ? null : newPasswordKeeper(engine, tls, renewer, this::onSourceMoved);
         Function<HostPort, LinkClient> newLink = address -> new LinkClient(
                 address,
                 "master",
@@ -296,10 +304,40 @@ public final class AgentNode implements AutoCloseable {
             listener.rosters = roster -> onRoster(roster, masterAddresses, newLink);
             renewer.start();
         }
+        if (passwordKeeper != null) {
+            listener.passwordTasks = passwordKeeper::onAnnounced;
+            passwordKeeper.start();
+        }
         masters.forEach(LinkClient::start);
         connectivityChecker.start();
         usageSampler.start(engine);
         stateProbe.start();
+    }
+
+    private static @Nullable ReplicationPasswordKeeper newPasswordKeeper(
+            Engine engine, TlsContext tls, CertificateRenewer renewer, Consumer<HostPort> reconnect) {
+        ManagedAccounts accounts = engine.managedAccounts();
+        ReplicationPasswordKeeper.Leader leader = request -> JoinTransport.of(tls)
+                .call(renewer.roster().joinAddresses(), JoinRoute.REPLICATION_PASSWORD, request, Duration.ZERO)
+                .body();
+        return accounts == null ? null : new ReplicationPasswordKeeper(accounts, leader, reconnect, Ticker.SYSTEM);
+    }
+
+    /** A server in an unknown state counts too, because it may have another host's password for the agent. */
+    private void updatePasswordKeeper(MemberReport report, @Nullable Goal goal) {
+        if (passwordKeeper == null) {
+            return;
+        }
+        boolean available = switch (report.state()) {
+            case RUNNING, REJECTING, UNKNOWN -> report.data().validity() != DataValidity.REBUILDING;
+            case STARTING, HUNG, DEAD -> false;
+        };
+        HostPort source = goal != null && goal.role() == TargetRole.REPLICA ? goal.source() : null;
+        passwordKeeper.onServer(
+                available
+                        ? new ReplicationPasswordKeeper.Server(
+                                report.instance(), report.state() != ServerState.UNKNOWN, source)
+                        : null);
     }
 
     /** Connects to the masters that have joined, and disconnects from the removed ones. Runs on the links' thread. */
@@ -359,6 +397,7 @@ public final class AgentNode implements AutoCloseable {
         completenessFile.update(core.completenessMarker(), epochWriter);
         MemberReport report = heartbeat.report();
         updateStartHook(report, goal);
+        updatePasswordKeeper(report, goal);
         if (goal == null || !goal.released()) {
             adoptionDeletion = null;
             preparation.update(goal, report);
@@ -487,7 +526,9 @@ public final class AgentNode implements AutoCloseable {
     private @Nullable ConnectivityFailure checkConnectivity(HostPort server, Duration timeout) {
         // Called periodically for each other member, whose agent runs on the same host as its server.
         peers.expect(server.host());
-        return engine.checkConnectivity(server, timeout);
+        return passwordKeeper == null || passwordKeeper.hasPassword()
+                ? engine.checkConnectivity(server, timeout)
+                : null;
     }
 
     private HostStatus hostStatus() {
@@ -528,6 +569,10 @@ public final class AgentNode implements AutoCloseable {
         Problem renewalProblem = renewer == null ? null : renewer.problem();
         if (renewalProblem != null) {
             problems.add(renewalProblem);
+        }
+        Problem passwordProblem = passwordKeeper == null ? null : passwordKeeper.problem();
+        if (passwordProblem != null) {
+            problems.add(passwordProblem);
         }
         Problem watchdogProblem = watchdog.problem();
         if (watchdogProblem != null) {
@@ -577,6 +622,12 @@ public final class AgentNode implements AutoCloseable {
         volatile @Nullable StartHookHandler startHook;
 
         volatile Consumer<Roster> rosters = roster -> {};
+        volatile Consumer<PasswordTask> passwordTasks = task -> {};
+
+        @Override
+        public void onPasswordTask(PasswordTask task) {
+            passwordTasks.accept(task);
+        }
 
         @Override
         public void onRoster(Roster roster) {
@@ -664,6 +715,9 @@ public final class AgentNode implements AutoCloseable {
         sourceName.close();
         if (renewer != null) {
             renewer.close();
+        }
+        if (passwordKeeper != null) {
+            passwordKeeper.close();
         }
         preparation.close();
         masters.forEach(LinkClient::close);

@@ -256,6 +256,11 @@ public interface Engine extends AutoCloseable {
         return List.of();
     }
 
+    /** The replication accounts that the agent maintains; null if the operator does. */
+    default @Nullable ManagedAccounts managedAccounts() {
+        return null;
+    }
+
     /** Truncates the server's log after a crash; null if the server needs no help with that. */
     default @Nullable LogTruncator logTruncator() {
         return null;

@@ -3,11 +3,9 @@ package org.haarbiter.agent.join;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
+import java.security.SecureRandom;
 import java.util.Base64;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -15,6 +13,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
+import org.haarbiter.agent.engine.ReplicationAccount;
 import org.haarbiter.common.join.AgentEnrollment;
 import org.haarbiter.common.join.JoinClient;
 import org.haarbiter.common.join.JoinException;
@@ -180,18 +179,19 @@ final class AgentJoin {
         requireFree(InetAddress.getLoopbackAddress(), METRICS_PORT + portOffset);
 
         AgentEnrollment enrollment = enroll(client, layout, server, member, host);
-        Credentials agent = new Credentials(server.agentUser(), password(enrollment.groupSecret(), "agent"));
-        Credentials replication =
-                new Credentials(server.replicationUser(), password(enrollment.groupSecret(), "replication"));
-        setup.install(agent, replication, changes);
+        Credentials agent = new Credentials(server.agentUser(), newPassword());
+        setup.install(agent, changes);
         // Only now, so that a leave never drops accounts that were rejected as another's.
         changes.write(layout.serverFile(), HEADER + yaml(server.toSettings()));
         changes.write(layout.agentCredentials(), yaml(agent), server.user());
-        changes.write(layout.replicationCredentials(), yaml(replication), server.user());
+        changes.apply(
+                "let the agent create the replication account " + server.replicationUser() + "_*",
+                () -> ReplicationAccount.managed(server.replicationUser(), new TlsDirectory(layout.tlsDirectory()))
+                        .store(enrollment.secretGeneration(), enrollment.groupSecret()));
         RootHelper.install(layout, server.user(), changes);
         changes.write(layout.dropIn(), dropIn(layout, process, setup));
         // Last, because this file marks the join as complete.
-        changes.write(layout.settings(), settings(layout, setup, host, enrollment));
+        changes.write(layout.settings(), settings(layout, setup, host, enrollment, server.replicationUser()));
     }
 
     private static void requireFree(InetAddress address, int port) throws JoinException {
@@ -209,7 +209,7 @@ final class AgentJoin {
             throws IOException, JoinException {
         AgentEnrollment enrollment;
         if (options.has("--dry-run")) {
-            enrollment = new AgentEnrollment(layout.group(), List.of(), "", "", "");
+            enrollment = new AgentEnrollment(layout.group(), List.of(), "", "", "", 0);
         } else {
             HostChanges.run(
                     "install",
@@ -243,18 +243,11 @@ final class AgentJoin {
         return enrollment;
     }
 
-    /**
-     * The same on all members, because a rebuild copies the donor's accounts. It has 32 characters, MySQL's limit for
-     * replication, and two of each class for password policies.
-     */
-    private static String password(String groupSecret, String purpose) {
-        try {
-            byte[] digest = MessageDigest.getInstance("SHA-256")
-                    .digest((purpose + ":" + groupSecret).getBytes(StandardCharsets.UTF_8));
-            return "Ha1-Zq7_" + Base64.getUrlEncoder().encodeToString(digest).substring(0, 24);
-        } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException("every JDK has SHA-256", e);
-        }
+    /** It never leaves this host. The prefix satisfies policies that require two characters of each class. */
+    private static String newPassword() {
+        byte[] random = new byte[18];
+        new SecureRandom().nextBytes(random);
+        return "Ha1-Zq7_" + Base64.getUrlEncoder().encodeToString(random);
     }
 
     private static String dataDirectory(ServerSetup setup) throws JoinException {
@@ -291,10 +284,12 @@ final class AgentJoin {
                 + setup.unitSettings().stream().map(line -> line + "\n").collect(Collectors.joining());
     }
 
-    private String settings(AgentLayout layout, ServerSetup setup, String host, AgentEnrollment enrollment) {
+    private String settings(
+            AgentLayout layout, ServerSetup setup, String host, AgentEnrollment enrollment, String replicationUser) {
         Map<String, Object> server = new LinkedHashMap<>(setup.serverSettings(layout, BACKUP_PORT + portOffset));
         server.put("data-directory", setup.dataDirectory().toString());
         server.put("credentials-file", layout.agentCredentials().toString());
+        server.put(ReplicationAccount.MANAGED_KEY, replicationUser);
         for (String verb : List.of("stop", "start", "configure")) {
             server.put(verb + "-command", layout.helperCommand(verb));
         }

@@ -51,10 +51,6 @@ record AgentLayout(String group) {
         return directory().resolve("agent-credentials.yaml");
     }
 
-    Path replicationCredentials() {
-        return directory().resolve("replication-credentials.yaml");
-    }
-
     Path stateDirectory() {
         return Path.of("/var/lib/ha-arbiter/agent-" + group);
     }

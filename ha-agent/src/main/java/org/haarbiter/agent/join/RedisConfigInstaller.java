@@ -63,6 +63,11 @@ final class RedisConfigInstaller implements ConfigInstaller {
         replace(Pattern.compile("(?m)^user " + Pattern.quote(user) + " .*\n?"), line.isEmpty() ? "" : line + "\n");
     }
 
+    /** Removes the managed replication accounts that a {@code CONFIG REWRITE} or an {@code ACL SAVE} has stored. */
+    void removeReplicationAccounts(String baseName) throws IOException {
+        replace(Pattern.compile("(?m)^user " + Pattern.quote(baseName) + "_\\d{10} .*\n?"), "");
+    }
+
     /** Edits in place and only from the first difference, which keeps the file's owner, mode and labels, and the operator's lines. */
     private void replace(Pattern removed, String appended) throws IOException {
         try (FileChannel channel = open()) {

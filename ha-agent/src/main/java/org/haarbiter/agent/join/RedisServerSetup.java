@@ -13,13 +13,14 @@ import java.util.TreeMap;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.haarbiter.agent.engine.EngineException;
+import org.haarbiter.agent.engine.ReplicationAccount;
 import org.haarbiter.agent.engine.redis.RedisAdminSession;
 import org.haarbiter.common.join.JoinException;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.settings.Credentials;
 import org.jspecify.annotations.Nullable;
 
-/** Joins a Redis or Valkey server. Replication keeps the servers' own {@code masteruser} and {@code masterauth}. */
+/** Joins a Redis or Valkey server. Replication keeps the servers' own {@code masteruser} and {@code masterauth} until the adoption. */
 final class RedisServerSetup implements ServerSetup {
     static final String ENGINE = "redis";
 
@@ -184,12 +185,11 @@ final class RedisServerSetup implements ServerSetup {
 
     /** Edits the file itself, because {@code CONFIG REWRITE} and {@code ACL SAVE} would persist an operator's temporary changes too. */
     @Override
-    public void install(Credentials agent, Credentials replication, HostChanges changes)
-            throws IOException, JoinException {
+    public void install(Credentials agent, HostChanges changes) throws IOException, JoinException {
         try {
-            if (session.isTaken(agent)) {
+            if (session.isTaken(agent.user())) {
                 throw new JoinException("The account " + agent.user()
-                        + " exists with another password. Delete it, or use --account-prefix.");
+                        + " exists, and is not from an earlier join. Delete it, or use --account-prefix.");
             }
         } catch (EngineException e) {
             throw failure(e);
@@ -208,14 +208,23 @@ final class RedisServerSetup implements ServerSetup {
     @Override
     public void uninstall(String agentUser, String replicationUser, HostChanges changes)
             throws IOException, JoinException {
-        changes.apply("drop the account " + agentUser + ", and remove it from " + accountFile, () -> {
-            try {
-                session.dropAccount(agentUser);
-            } catch (EngineException e) {
-                throw failure(e);
-            }
-            new RedisConfigInstaller(accountFile).setAccount(agentUser, "");
-        });
+        changes.apply(
+                "drop the accounts " + agentUser + " and " + replicationUser + "_*, and remove them from "
+                        + accountFile,
+                () -> {
+                    try {
+                        session.dropAccount(agentUser);
+                        for (String user : session.users()) {
+                            if (ReplicationAccount.generationOf(replicationUser, user) >= 0) {
+                                session.dropAccount(user);
+                            }
+                        }
+                    } catch (EngineException e) {
+                        throw failure(e);
+                    }
+                    new RedisConfigInstaller(accountFile).setAccount(agentUser, "");
+                    new RedisConfigInstaller(accountFile).removeReplicationAccounts(replicationUser);
+                });
     }
 
     @Override

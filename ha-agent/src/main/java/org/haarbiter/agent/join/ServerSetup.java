@@ -24,7 +24,7 @@ interface ServerSetup extends AutoCloseable {
     /** Where the server's settings go: the operands for {@link ServerSetups#installer}. Changes nothing. */
     List<String> configTarget() throws IOException, JoinException;
 
-    /** The agent's section {@code server}, except for {@code credentials-file}, {@code data-directory} and the commands. */
+    /** The agent's section {@code server}, except for the accounts, {@code data-directory} and the commands. */
     Map<String, Object> serverSettings(AgentLayout layout, int backupPort);
 
     /** Additional lines for the section {@code [Service]} of the agent's unit. */
@@ -32,10 +32,14 @@ interface ServerSetup extends AutoCloseable {
         return List.of();
     }
 
-    /** Creates the accounts, and whatever else the engine needs on this host. Idempotent. */
-    void install(Credentials agent, Credentials replication, HostChanges changes) throws IOException, JoinException;
+    /** Creates the agent's account, and whatever the agent needs to create the replication account. Idempotent. */
+    void install(Credentials agent, HostChanges changes) throws IOException, JoinException;
 
-    /** Reverses {@link #install}, but keeps an account that replication uses. Idempotent. */
+    /**
+     * Reverses {@link #install}, and drops the replication accounts unless a release may have left them in use. Idempotent.
+     *
+     * @param replicationUser their name without the generation
+     */
     void uninstall(String agentUser, String replicationUser, HostChanges changes) throws IOException, JoinException;
 
     @Override

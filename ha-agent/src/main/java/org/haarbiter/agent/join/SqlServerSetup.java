@@ -17,9 +17,7 @@ import org.haarbiter.agent.engine.mysql.SqlEngineSettings;
 import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
-import org.haarbiter.agent.engine.mysql.client.SqlAccounts;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
-import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
 import org.haarbiter.common.join.JoinException;
 import org.haarbiter.common.settings.Credentials;
 import org.jspecify.annotations.Nullable;
@@ -27,7 +25,6 @@ import org.jspecify.annotations.Nullable;
 /** Joins a MySQL or MariaDB server, through its Unix socket. */
 final class SqlServerSetup implements ServerSetup {
     private static final Duration TIMEOUT = Duration.ofSeconds(30);
-    private static final int OFFLINE_MODE = 3032;
 
     private final ListeningProcess process;
     private final HostOptions options;
@@ -191,8 +188,6 @@ final class SqlServerSetup implements ServerSetup {
     public Map<String, Object> serverSettings(AgentLayout layout, int backupPort) {
         Map<String, Object> settings = new LinkedHashMap<>();
         settings.put("socket", socket.toString());
-        settings.put(
-                "replication-credentials-file", layout.replicationCredentials().toString());
         settings.put("tools-directory", toolsDirectory().toString());
         settings.put("manage-events", true);
         if (dialect == SqlDialect.MARIADB) {
@@ -223,16 +218,8 @@ final class SqlServerSetup implements ServerSetup {
     }
 
     @Override
-    public void install(Credentials agent, Credentials replication, HostChanges changes)
-            throws IOException, JoinException {
-        changes.apply(
-                "create the accounts " + agent.user() + "@localhost and " + replication.user()
-                        + "@%, without a binary log entry",
-                () -> {
-                    rejectForeignAccount(agent);
-                    rejectForeignAccount(replication);
-                    changeAccounts(SqlAccounts.create(dialect, variables.variable("version"), agent, replication));
-                });
+    public void install(Credentials agent, HostChanges changes) throws IOException, JoinException {
+        accounts().create(agent, changes);
         // Not installed here: the package requires an exact server version, so apt could upgrade and restart the
         // server.
         String tool = dialect == SqlDialect.MARIADB ? "mariadb-backup" : "mysqlbinlog";
@@ -242,44 +229,15 @@ final class SqlServerSetup implements ServerSetup {
         }
     }
 
-    /** An account that has the group's password is from an earlier join, or was copied from another member. */
-    private void rejectForeignAccount(Credentials account) throws IOException, JoinException {
-        if (query("SELECT 1 FROM mysql.user WHERE User=" + SqlLiterals.quote(account.user()))
-                .isEmpty()) {
-            return;
-        }
-        try (MysqlConnection connection = MysqlConnection.connect(socket, account.user(), account.password())) {
-            connection.login(deadline());
-        } catch (MysqlException e) {
-            // Offline mode rejects a client only after it has authenticated.
-            if (e.code() != OFFLINE_MODE) {
-                throw new JoinException(
-                        "The account " + account.user() + " exists, and does not accept this group's password: "
-                                + e.getMessage() + ". Drop it, or join all members with another --account-prefix.",
-                        e);
-            }
-        }
-    }
-
     @Override
     public void uninstall(String agentUser, String replicationUser, HostChanges changes)
             throws IOException, JoinException {
-        boolean inUse = !query(
-                        "SELECT 1 FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog Dump%' AND USER="
-                                + SqlLiterals.quote(replicationUser))
-                .isEmpty();
-        boolean mysql = dialect == SqlDialect.MYSQL;
-        QueryResult channels = query(mysql ? "SHOW REPLICA STATUS" : "SHOW ALL SLAVES STATUS");
-        for (int i = 0; i < channels.size(); i++) {
-            inUse |= channels.text(i, mysql ? "Source_User" : "Master_User").equals(replicationUser);
-        }
-        List<String> sql = SqlAccounts.drop(agentUser, inUse ? null : replicationUser);
-        changes.apply(
-                "drop the account" + (inUse ? " " : "s " + replicationUser + " and ") + agentUser,
-                () -> changeAccounts(sql));
-        if (inUse) {
-            changes.note("  kept: the account " + replicationUser + ", because replication uses it");
-        }
+        accounts().drop(agentUser, replicationUser, changes);
+    }
+
+    private SqlAccountSetup accounts() throws IOException, JoinException {
+        return new SqlAccountSetup(
+                dialect, variables.variable("version"), process.user(), this::query, this::changeAccounts);
     }
 
     /** Applications cannot write meanwhile, because {@code read_only} stays on. */

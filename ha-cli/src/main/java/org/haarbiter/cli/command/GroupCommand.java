@@ -33,6 +33,7 @@ import picocli.CommandLine.Parameters;
             GroupCommand.Set.class,
             GroupApplyCommand.class,
             GroupMoveCommand.class,
+            RotatePasswordCommand.class,
             GroupCommand.Forget.class
         })
 final class GroupCommand extends ParentCommand {

@@ -353,6 +353,9 @@ public sealed interface AdminCommand {
     record RevokeCertificate(@Nullable String group, String member, boolean force, String actor, String reason)
             implements AdminOnly {}
 
+    /** Starts to replace the replication password of an adopted group whose members have joined with a token. */
+    record RotatePassword(String group, String actor, String reason) implements AdminOnly {}
+
     /** A command on one master, whose Raft address is the {@code member}. */
     sealed interface MasterScoped extends AdminOnly {
         /** The master's Raft address, {@code HOST:PORT}. */

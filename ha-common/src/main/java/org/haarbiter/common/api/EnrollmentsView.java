@@ -9,9 +9,24 @@ import java.util.List;
  * @param pin the last part of every token, which identifies the CA
  * @param tokens the tokens that have not expired
  * @param certificates the latest certificate of each agent, and the intermediate CA of each master
+ * @param passwords the state of each group's replication password
  */
 public record EnrollmentsView(
-        String joinAddress, String pin, List<TokenInfo> tokens, List<CertificateInfo> certificates) {
+        String joinAddress,
+        String pin,
+        List<TokenInfo> tokens,
+        List<CertificateInfo> certificates,
+        List<PasswordInfo> passwords) {
+    /**
+     * A replication password without its secret.
+     *
+     * @param group the group
+     * @param generation the number at the end of its account's name
+     * @param step {@code create}, {@code switch} or {@code drop}; a rotation ends with the last
+     * @param waitingFor the members whose agents have yet to take that step. Before {@code drop}, only those that delay
+     *     the next one
+     */
+    public record PasswordInfo(String group, long generation, String step, List<String> waitingFor) {}
 
     /**
      * A join token without its secret.

@@ -9,11 +9,17 @@ import org.haarbiter.common.model.HostPort;
  * @param masters the masters' addresses for agents
  * @param timingSection the value of the key {@code timing}, as one line of YAML
  * @param tlsSection the value of the key {@code tls}, as one line of YAML
- * @param groupSecret the same for all members of the group, and unknown to other groups: 32 characters, MySQL's limit
- *     for a replication password, of which none needs quoting
+ * @param groupSecret the group's replication password; empty if the member may not have it yet. It has 32 characters,
+ *     MySQL's limit, of which none needs quoting
+ * @param secretGeneration see {@link org.haarbiter.common.model.PasswordTask#generation}; 0 without a password
  */
 public record AgentEnrollment(
-        String group, List<HostPort> masters, String timingSection, String tlsSection, String groupSecret) {
+        String group,
+        List<HostPort> masters,
+        String timingSection,
+        String tlsSection,
+        String groupSecret,
+        long secretGeneration) {
     @Override
     public String toString() {
         // Do not expose the secret.

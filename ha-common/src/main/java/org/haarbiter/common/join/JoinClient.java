@@ -14,6 +14,7 @@ import java.util.List;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLException;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.PasswordTask;
 import org.haarbiter.common.protocol.JoinRequest;
 import org.haarbiter.common.protocol.JoinResponse;
 import org.haarbiter.common.settings.SettingsException;
@@ -126,8 +127,11 @@ public final class JoinClient {
                     files.roster().agentAddresses(List.of()),
                     response.getSettings(),
                     "{directory: '" + files.path().toString().replace("'", "''") + "'}",
-                    response.getSecret());
-        } catch (IOException | SettingsException e) {
+                    response.getSecret(),
+                    response.getSecret().isEmpty()
+                            ? 0
+                            : PasswordTask.parse(response.getPasswordTask()).generation());
+        } catch (IOException | SettingsException | IllegalArgumentException e) {
             throw new JoinException("cannot enroll " + member + " in " + directory + ": " + e, e);
         }
     }

@@ -13,6 +13,7 @@ import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.common.model.HeartbeatResponse;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.PasswordTask;
 import org.haarbiter.common.model.Peer;
 import org.haarbiter.common.model.PeerLeaseRequest;
 import org.haarbiter.common.model.PeerLeaseResponse;
@@ -55,6 +56,11 @@ public final class MessageEncoder {
     /** The response to a ping. */
     public static LinkFrame pong() {
         return PONG;
+    }
+
+    /** Encodes a password task. */
+    public static LinkFrame frame(PasswordTask task) {
+        return newFrame().setPasswordTask(task.toText()).build();
     }
 
     /** Encodes a roster. */

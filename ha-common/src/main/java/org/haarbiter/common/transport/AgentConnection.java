@@ -4,6 +4,7 @@ import io.netty.channel.Channel;
 import java.util.function.Supplier;
 import org.haarbiter.common.model.HeartbeatResponse;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.PasswordTask;
 import org.haarbiter.common.model.PeerLeaseResponse;
 import org.haarbiter.common.model.Roster;
 import org.haarbiter.common.protocol.LinkFrame;
@@ -21,6 +22,8 @@ public final class AgentConnection {
     private final ConflatingMailbox<Supplier<LinkFrame>> responses = new ConflatingMailbox<>(Supplier::get);
 
     private final ConflatingMailbox<Roster> rosters = new ConflatingMailbox<>(MessageEncoder::frame);
+    private final ConflatingMailbox<PasswordTask> passwordTasks = new ConflatingMailbox<>(MessageEncoder::frame);
+    private volatile @Nullable PasswordTask lastPasswordTask;
     private volatile InboundThrottle throttle;
     private volatile CertificateNames names = CertificateNames.NONE;
     private volatile @Nullable IdentityRules rules;
@@ -62,6 +65,16 @@ public final class AgentConnection {
     public void send(Roster roster) {
         if (rosters.put(roster)) {
             Frames.execute(channel.eventLoop(), this::flush);
+        }
+    }
+
+    /** Sends a password task without blocking, unless it equals the previous one. */
+    public void send(PasswordTask task) {
+        if (!task.equals(lastPasswordTask)) {
+            lastPasswordTask = task;
+            if (passwordTasks.put(task)) {
+                Frames.execute(channel.eventLoop(), this::flush);
+            }
         }
     }
 
@@ -148,6 +161,7 @@ public final class AgentConnection {
     void flush() {
         responses.flush(channel);
         rosters.flush(channel);
+        passwordTasks.flush(channel);
     }
 
     /** {@code agent connection 7 from 10.0.0.1:40312}. */

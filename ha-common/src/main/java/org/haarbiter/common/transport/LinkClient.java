@@ -30,6 +30,7 @@ import javax.net.ssl.SSLSession;
 import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.common.model.HeartbeatResponse;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.PasswordTask;
 import org.haarbiter.common.model.PeerLeaseRequest;
 import org.haarbiter.common.model.Roster;
 import org.haarbiter.common.model.text.TextSanitizer;
@@ -552,6 +553,13 @@ public final class LinkClient implements AutoCloseable {
                         listener.onRoster(Roster.parse(frame.getRoster()));
                     } catch (IllegalArgumentException e) {
                         throw new WireException("roster: " + TextSanitizer.sanitize(String.valueOf(e.getMessage())));
+                    }
+                }
+                case PASSWORD_TASK -> {
+                    try {
+                        listener.onPasswordTask(PasswordTask.parse(frame.getPasswordTask()));
+                    } catch (IllegalArgumentException e) {
+                        throw new WireException(String.valueOf(e.getMessage()));
                     }
                 }
                 case PONG -> {

@@ -2,6 +2,7 @@ package org.haarbiter.common.transport;
 
 import org.haarbiter.common.model.HeartbeatResponse;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.PasswordTask;
 import org.haarbiter.common.model.PeerLeaseResponse;
 import org.haarbiter.common.model.Roster;
 
@@ -30,4 +31,7 @@ public interface LinkClientListener {
 
     /** Delivers a roster, which may be outdated. Only a link to a master may act on it. */
     default void onRoster(Roster roster) {}
+
+    /** Delivers a password task, which may be outdated. Only a link to a master may act on it. */
+    default void onPasswordTask(PasswordTask task) {}
 }

@@ -391,7 +391,7 @@ public final class LinkServer implements AutoCloseable {
                     frameReceived = true;
                     sendPong(context);
                 }
-                case RESPONSE, DELTA_RESPONSE, PEER_LEASE_RESPONSE, PONG, ROSTER, BODY_NOT_SET ->
+                case RESPONSE, DELTA_RESPONSE, PEER_LEASE_RESPONSE, PONG, ROSTER, PASSWORD_TASK, BODY_NOT_SET ->
                     throw new WireException(
                             "frame: " + frame.getBodyCase() + " (must be a heartbeat, a request or a ping)");
             }

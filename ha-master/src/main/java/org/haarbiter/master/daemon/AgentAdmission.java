@@ -24,6 +24,7 @@ import org.haarbiter.common.transport.AgentConnection;
 import org.haarbiter.common.transport.LinkServer;
 import org.haarbiter.common.transport.LinkServerListener;
 import org.haarbiter.common.transport.LinkSettings;
+import org.haarbiter.master.core.enrollment.Enrollments;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
@@ -102,6 +103,11 @@ final class AgentAdmission implements LinkServerListener, AutoCloseable {
     @Override
     public void onHeartbeat(AgentConnection from, Heartbeat heartbeat, long arrivedNanos) throws WireException {
         verifyReportedAddress(from, heartbeat.report());
+        Enrollments enrollments = loop.state().enrollments();
+        if (enrollments.roster().version() > 0) {
+            from.send(enrollments.passwordTask(
+                    heartbeat.report().group(), heartbeat.report().member()));
+        }
         // Dropping a heartbeat is safe: the next one supersedes it.
         if (from.tryAddPending()) {
             loop.submitHeartbeat(heartbeat, arrivedNanos, new AgentReplyPath(from));

@@ -36,7 +36,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The background work of a master with a built-in CA: it renews the master's certificates, registers the master with
- * the leader, and keeps the roster current. Its threads start immediately. Thread-safe.
+ * the leader, and keeps the roster current and password rotations going. Its threads start immediately. Thread-safe.
  */
 public final class CaMaintenance implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(CaMaintenance.class);
@@ -119,6 +119,7 @@ public final class CaMaintenance implements AutoCloseable {
         ca.files().update(service.state().roster());
         if (self.raft().equals(log.leader()) && service.isLeading()) {
             service.reconcileRoster();
+            service.advancePasswords();
         }
     }
 

@@ -186,12 +186,13 @@ public record CertificateAuthority(TlsDirectory files, String cluster, Clock clo
                                 .isAfter(leaf.getNotAfter().toInstant()));
     }
 
-    /** A group's secret. The prefix satisfies password policies that require every class of characters. */
-    String groupSecret(String group) throws GeneralSecurityException {
+    /** A group's replication password. The prefix satisfies policies that require two characters of each class. */
+    public String groupSecret(String group, long generation) throws GeneralSecurityException {
         Mac mac = Mac.getInstance("HmacSHA256");
         mac.init(new SecretKeySpec(OwnerOnlyFile.read(secretFile()).getBytes(StandardCharsets.UTF_8), "HmacSHA256"));
-        byte[] digest = mac.doFinal(group.getBytes(StandardCharsets.UTF_8));
-        return "Ha1_" + Base64.getUrlEncoder().encodeToString(digest).substring(0, 28);
+        byte[] digest =
+                mac.doFinal(("replication password " + generation + " of " + group).getBytes(StandardCharsets.UTF_8));
+        return "Ha1-Zq7_" + Base64.getUrlEncoder().encodeToString(digest).substring(0, 24);
     }
 
     private List<X509Certificate> issueNode(String subject, String uri, List<String> hosts, PublicKey key)

@@ -3,11 +3,13 @@ package org.haarbiter.master.pki;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.security.GeneralSecurityException;
 import java.security.MessageDigest;
 import java.security.PublicKey;
 import java.security.cert.X509Certificate;
+import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
@@ -20,12 +22,15 @@ import java.util.concurrent.TimeoutException;
 import java.util.function.Function;
 import java.util.stream.Stream;
 import org.haarbiter.common.api.CommandResult;
+import org.haarbiter.common.api.EnrollmentsView;
 import org.haarbiter.common.join.JoinException;
 import org.haarbiter.common.join.JoinProof;
 import org.haarbiter.common.join.JoinToken;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MasterAddresses;
 import org.haarbiter.common.model.NameSyntax;
+import org.haarbiter.common.model.PasswordTask;
+import org.haarbiter.common.model.text.EnumLabels;
 import org.haarbiter.common.protocol.InitialTokenMessage;
 import org.haarbiter.common.protocol.JoinRequest;
 import org.haarbiter.common.protocol.JoinResponse;
@@ -40,8 +45,11 @@ import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.enrollment.Enrollments;
 import org.haarbiter.master.core.enrollment.Enrollments.Holder;
 import org.haarbiter.master.core.enrollment.Enrollments.Token;
+import org.haarbiter.master.core.enrollment.GroupPassword;
+import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.EnrollmentEntries;
 import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.PasswordEntries;
 import org.haarbiter.master.loop.MasterLoop;
 import org.haarbiter.master.raft.ReplicatedLog;
 import org.jspecify.annotations.Nullable;
@@ -158,7 +166,115 @@ public final class EnrollmentService {
                         + " 'hactl member remove'");
         List<X509Certificate> chain = ca.issueAgent(group, member, hosts, key);
         record(holder(group, member, chain, hosts, null), token.id(), source);
-        return issued(chain).setSettings(timingSection()).setSecret(ca.groupSecret(group));
+        startPasswordIfNewGroup(group, member);
+        return withGroupSecret(issued(chain).setSettings(timingSection()), group, member);
+    }
+
+    /** Whether this agent may have its group's replication password, and with it the data. */
+    boolean mayHaveGroupSecret(String group, String member) {
+        Holder holder = state().holder(group, member);
+        return holder != null && !state().isRevoked(holder);
+    }
+
+    private JoinResponse.Builder withGroupSecret(JoinResponse.Builder response, String group, String member)
+            throws GeneralSecurityException {
+        // In this order, so that an agent that was revoked before a rotation cannot get the new password.
+        PasswordTask task = state().passwordTask(group, member);
+        return task.generation() == 0 || !mayHaveGroupSecret(group, member)
+                ? response
+                : response.setPasswordTask(task.toText()).setSecret(ca.groupSecret(group, task.generation()));
+    }
+
+    /** A group must not inherit the password of an earlier one of its name, which was adopted or has no agent left. */
+    private void startPasswordIfNewGroup(String group, String member) throws JoinRejectedException {
+        GroupPassword password = state().passwords().get(group);
+        if (password == null) {
+            createPassword(group, 0, "its first agent has joined");
+        } else if (loop.state().group(group) == null
+                && (password.step() == PasswordTask.Step.DROP
+                        || state().holdersOf(group).stream()
+                                .allMatch(other -> other.name().equals(member) || state().isRevoked(other)))) {
+            createPassword(group, password.generation(), "it starts anew");
+        }
+    }
+
+    private void createPassword(String group, long newerThan, String reason) throws JoinRejectedException {
+        await(loop.commit(millis -> new PasswordEntries.PasswordCreated(group, newerThan, "arbiter", reason, millis)));
+    }
+
+    /** Records the agent's progress, and returns the password with the agent's task; neither if it may not have them. */
+    JoinResponse.Builder replicationPassword(
+            String group, String member, List<X509Certificate> chain, JoinRequest request, InetAddress source)
+            throws JoinRejectedException, IOException, GeneralSecurityException {
+        if (state().holder(group, member) == null) {
+            // A renewal records an agent that a restored log lacks.
+            renewAgent(group, member, chain.get(0), source);
+        }
+        require(
+                Objects.requireNonNull(state().holder(group, member))
+                        .keyId()
+                        .equals(KeyIds.of(chain.get(0).getPublicKey())),
+                403,
+                "the log has another key for " + member + " of " + group);
+        if (!mayHaveGroupSecret(group, member)) {
+            return JoinResponse.newBuilder();
+        }
+        long logged = state().passwordTask(group, member).generation();
+        long used = request.getPasswordGeneration();
+        // The password proves that these masters once issued that generation, so an agent cannot cause rotations at
+        // will.
+        if (used > logged
+                && MessageDigest.isEqual(
+                        ca.groupSecret(group, used).getBytes(StandardCharsets.UTF_8),
+                        request.getPasswordBytes().toByteArray())) {
+            createPassword(group, used, member + " has a newer one than the log, which was restored");
+        } else if (logged == 0) {
+            createPassword(group, 0, "the log has none");
+        }
+        if (!request.getCompletedPasswordTask().isEmpty()) {
+            confirm(group, member, request.getCompletedPasswordTask());
+        }
+        return withGroupSecret(JoinResponse.newBuilder(), group, member);
+    }
+
+    private void confirm(String group, String member, String completed) throws JoinRejectedException {
+        PasswordTask task;
+        try {
+            task = PasswordTask.parse(completed);
+        } catch (IllegalArgumentException e) {
+            throw new JoinRejectedException(400, String.valueOf(e.getMessage()));
+        }
+        GroupPassword.Progress progress = new GroupPassword.Progress(task.generation(), task.step());
+        GroupPassword password = state().passwords().get(group);
+        if (password != null && !password.withProgress(member, progress).equals(password)) {
+            await(loop.commit(millis -> new PasswordEntries.PasswordConfirmed(group, member, progress, millis)));
+        }
+    }
+
+    /** Starts the next step of each rotation that is ready for it. Leader only. */
+    void advancePasswords() throws JoinRejectedException {
+        for (String group : state().passwords().keySet()) {
+            if (PasswordEntries.advanced(loop.state(), group) != null) {
+                await(loop.commit(millis -> new PasswordEntries.PasswordAdvanced(group, millis)));
+            }
+        }
+    }
+
+    /** Describes the replication passwords for the admin API. */
+    List<EnrollmentsView.PasswordInfo> describePasswords() {
+        ClusterState current = loop.state();
+        List<EnrollmentsView.PasswordInfo> all = new ArrayList<>();
+        current.enrollments().passwords().forEach((group, password) -> {
+            List<String> members = password.step() == PasswordTask.Step.DROP
+                    ? current.enrollments().holdersOf(group).stream()
+                            .map(Holder::name)
+                            .filter(member -> mayHaveGroupSecret(group, member))
+                            .toList()
+                    : PasswordEntries.requiredMembers(current, group);
+            all.add(new EnrollmentsView.PasswordInfo(
+                    group, password.generation(), EnumLabels.kebab(password.step()), password.unconfirmed(members)));
+        });
+        return all;
     }
 
     JoinResponse.Builder enrollMaster(Token token, JoinRequest request, InetAddress source)

@@ -130,7 +130,8 @@ public final class JoinServer implements AutoCloseable {
                                 holder.expiresAtMillis(),
                                 !Collections.disjoint(
                                         holder.keyIds(), state.roster().revokedKeys())))
-                        .toList());
+                        .toList(),
+                service.describePasswords());
     }
 
     private HttpListener.Reply handle(HttpListener.Request http) {
@@ -179,6 +180,15 @@ public final class JoinServer implements AutoCloseable {
                 requireLeader();
                 yield throttled(
                         http, agent.group(1), () -> service.renewAgent(agent.group(1), agent.group(2), leaf, source));
+            }
+            case REPLICATION_PASSWORD -> {
+                List<X509Certificate> chain = peerChain(http, tls.rules().anyClusterAgent());
+                Matcher agent = identity(chain.get(0));
+                requireLeader();
+                yield throttled(
+                        http,
+                        agent.group(1),
+                        () -> service.replicationPassword(agent.group(1), agent.group(2), chain, request, source));
             }
             case RENEW_INTERMEDIATE -> {
                 List<X509Certificate> chain = peerChain(http, tls.anyMaster());

@@ -19,6 +19,7 @@ import org.haarbiter.common.model.CheckKind;
 import org.haarbiter.common.model.DataLoss;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MasterAddresses;
+import org.haarbiter.common.model.PasswordTask;
 import org.haarbiter.common.model.PreparationTask.Action;
 import org.haarbiter.common.model.Proof;
 import org.haarbiter.common.model.ServerChange.Purpose;
@@ -28,6 +29,7 @@ import org.haarbiter.master.core.endpoints.CheckedEndpoint;
 import org.haarbiter.master.core.endpoints.EndpointCheck;
 import org.haarbiter.master.core.endpoints.EndpointGroup;
 import org.haarbiter.master.core.enrollment.Enrollments;
+import org.haarbiter.master.core.enrollment.GroupPassword;
 import org.haarbiter.master.core.reports.ReportState;
 import org.haarbiter.master.core.state.Change;
 import org.haarbiter.master.core.state.ChangeEntries;
@@ -46,6 +48,7 @@ import org.haarbiter.master.core.state.MemberEntries;
 import org.haarbiter.master.core.state.MembershipStatus;
 import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
 import org.haarbiter.master.core.state.OperatorOverrides;
+import org.haarbiter.master.core.state.PasswordEntries;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.PolicyEntries;
@@ -422,6 +425,12 @@ class StateCodecTest {
         entries.add(new EnrollmentEntries.RosterChanged(List.of(master.raft()), 19));
         entries.add(new EnrollmentEntries.RosterChanged(List.of(), 19));
         entries.add(new EnrollmentEntries.CertificateRevoked("key", "master m", "me", "lost", 19));
+        entries.add(new PasswordEntries.PasswordCreated("g", 4, "me", "leaked", 19));
+        entries.add(new PasswordEntries.PasswordConfirmed(
+                "g", "a", new GroupPassword.Progress(5, PasswordTask.Step.CREATE), 19));
+        entries.add(new PasswordEntries.PasswordConfirmed(
+                "g", "b", new GroupPassword.Progress(5, PasswordTask.Step.CREATE), 19));
+        entries.add(new PasswordEntries.PasswordAdvanced("g", 19));
         return entries;
     }
 

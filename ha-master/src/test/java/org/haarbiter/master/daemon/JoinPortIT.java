@@ -15,6 +15,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.security.cert.X509Certificate;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HexFormat;
@@ -36,10 +37,12 @@ import org.haarbiter.common.join.JoinToken;
 import org.haarbiter.common.join.JoinTransport;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MasterAddresses;
+import org.haarbiter.common.model.PasswordTask;
 import org.haarbiter.common.model.Roster;
 import org.haarbiter.common.polling.Eventually;
 import org.haarbiter.common.protocol.FormatVersion;
 import org.haarbiter.common.protocol.JoinRequest;
+import org.haarbiter.common.protocol.JoinResponse;
 import org.haarbiter.common.tls.CertificateNames;
 import org.haarbiter.common.tls.IdentityRules;
 import org.haarbiter.common.tls.Pem;
@@ -95,6 +98,47 @@ class JoinPortIT {
         assertThat(new String(new StateCodec().state(master.node.loop().state()), StandardCharsets.UTF_8))
                 .contains("certificate-issued", "token " + token.id())
                 .doesNotContain(token.secret(), first.groupSecret(), Files.readString(master.ca.secretFile()));
+    }
+
+    @Test
+    void newGroupOfTheSameNameGetsAnotherPasswordThatARevokedHostCannotFetch() throws Exception {
+        String leaked = enroll(token, "a", "a").groupSecret();
+        JoinTransport stolen = JoinTransport.of(tls("a"));
+        assertThat(fetchPassword(stolen, JoinRequest.newBuilder()).getSecret()).isEqualTo(leaked);
+        assertThatThrownBy(() ->
+                        fetchPassword(anonymous(), JoinRequest.newBuilder().setToken(token.text())))
+                .hasMessageContaining("needs a certificate");
+
+        master.execute(new AdminCommand.RevokeCertificate(group, "a", false, "alice", "stolen"));
+        assertThat(enroll(token, "b", "b").groupSecret()).hasSize(32).isNotEqualTo(leaked);
+        assertThatThrownBy(() -> fetchPassword(stolen, JoinRequest.newBuilder()))
+                .isInstanceOf(JoinException.class);
+    }
+
+    @Test
+    void mastersWithAnOutdatedLogIssueANewPassword() throws Exception {
+        AgentEnrollment leaked = enroll(token, "a", "a");
+        JoinTransport agent = JoinTransport.of(tls("a"));
+        // The agent has the password of a rotation that a restored log lacks.
+        long later = leaked.secretGeneration() + 1_000;
+        String rotated = master.ca.groupSecret(group, later);
+
+        JoinRequest.Builder claim = JoinRequest.newBuilder().setPasswordGeneration(later);
+        assertThat(fetchPassword(agent, claim.setPassword("guessed")).getSecret())
+                .as("the response to an unproven claim")
+                .isEqualTo(leaked.groupSecret());
+        JoinResponse response = fetchPassword(agent, claim.setPassword(rotated));
+        assertThat(response.getSecret()).hasSize(32).isNotIn(leaked.groupSecret(), rotated);
+        assertThat(PasswordTask.parse(response.getPasswordTask()).generation()).isGreaterThan(later);
+        assertThat(fetchPassword(agent, claim).getSecret())
+                .as("a repeated claim")
+                .isEqualTo(response.getSecret());
+    }
+
+    private JoinResponse fetchPassword(JoinTransport transport, JoinRequest.Builder request) throws JoinException {
+        return transport
+                .call(List.of(master.join), JoinRoute.REPLICATION_PASSWORD, request, Duration.ZERO)
+                .body();
     }
 
     @Test

@@ -970,8 +970,10 @@ public final class MariadbEngine extends SqlEngine {
                 repoint(request.source(), status, results.get(1), semiSyncSql, operation, deadline);
             } else {
                 // A manually configured channel usually reconnects only once a minute.
-                boolean retriesEverySecond = channel.isEmpty() || channel.number(0, "Connect_Retry", 1) == 1;
-                configureSource(request, status, retriesEverySecond, results.get(1), semiSyncSql, operation, deadline);
+                boolean channelCurrent = channel.isEmpty()
+                        || (channel.number(0, "Connect_Retry", 1) == 1
+                                && !settings().replicationAccount().isOutdated(channel.text(0, "Master_User")));
+                configureSource(request, status, channelCurrent, results.get(1), semiSyncSql, operation, deadline);
             }
         } catch (EngineException e) {
             if (!(e.getCause() instanceof MysqlException cause) || cause.code() != MASTER_INFO_ERROR) {
@@ -1065,17 +1067,14 @@ public final class MariadbEngine extends SqlEngine {
     private void configureSource(
             FollowRequest request,
             ReplicaStatus status,
-            boolean retriesEverySecond,
+            boolean channelCurrent,
             QueryResult positions,
             String semiSyncSql,
             String operation,
             long deadline)
             throws EngineException {
         boolean sameSource = request.source().equals(status.source());
-        if (sameSource
-                && !retriesEverySecond
-                && status.applierRunning()
-                && !MariadbDelay.isDelayed(commands, deadline)) {
+        if (sameSource && !channelCurrent && status.applierRunning() && !MariadbDelay.isDelayed(commands, deadline)) {
             long halfTimeoutNanos = (deadline - System.nanoTime()) / 2;
             // Prevent a second attempt from discarding the relay log: no other server may have its transactions.
             stuckAt = "";
@@ -1085,8 +1084,8 @@ public final class MariadbEngine extends SqlEngine {
                 if (e.getCause() != null) {
                     throw e;
                 }
-                // Keeping the received transactions matters more than the retry interval.
-                LOG.warn("{}: cannot shorten the reconnect interval: {}", operation, e.getMessage());
+                // Keeping the received transactions matters more than the retry interval and the account.
+                LOG.warn("{}: cannot change the channel's options yet: {}", operation, e.getMessage());
                 commands.run(operation, semiSyncSql + "START SLAVE", deadline);
             }
         } else if (sameSource) {

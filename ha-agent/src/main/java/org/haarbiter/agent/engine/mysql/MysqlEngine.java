@@ -87,8 +87,9 @@ public final class MysqlEngine extends SqlEngine {
 
     private static final long MIN_RETRIES = 1_000;
 
-    private static final String RETRY_SETTINGS_SQL = "SELECT CONNECTION_RETRY_INTERVAL, CONNECTION_RETRY_COUNT FROM"
-            + " performance_schema.replication_connection_configuration WHERE CHANNEL_NAME=''";
+    private static final String RETRY_SETTINGS_SQL =
+            "SELECT USER, CONNECTION_RETRY_INTERVAL, CONNECTION_RETRY_COUNT FROM"
+                    + " performance_schema.replication_connection_configuration WHERE CHANNEL_NAME=''";
     private static final String ALLOW_READS = "SET GLOBAL offline_mode=0";
 
     private static final String DISABLE_SEMI_SYNC = "SET GLOBAL rpl_semi_sync_source_enabled=0";
@@ -278,6 +279,9 @@ public final class MysqlEngine extends SqlEngine {
      */
     @Override
     public void warmLoginCache(long deadlineNanos) {
+        if (!settings().replicationAccount().hasPassword()) {
+            return;
+        }
         String user = settings().replication().user();
         try (MysqlConnection session = MysqlConnection.connect(
                 settings().socket(), user, settings().replication().password())) {
@@ -715,7 +719,7 @@ public final class MysqlEngine extends SqlEngine {
         String semiSyncSql = plugins.replicaLoaded() && status.semiSync().replicaEnabled() != request.sendsAcks()
                 ? plugins.translate("SET GLOBAL rpl_semi_sync_replica_enabled=") + (request.sendsAcks() ? 1 : 0) + ";"
                 : "";
-        boolean configured = request.source().equals(status.source()) && retriesEverySecond(operation, deadline);
+        boolean configured = request.source().equals(status.source()) && isChannelCurrent(operation, deadline);
         if ((request.reconnect() && configured)
                 || (status.receiver() == ReplicaStatus.ReceiverState.CONNECTING
                         && !(configured && semiSyncSql.isEmpty()))) {
@@ -748,11 +752,12 @@ public final class MysqlEngine extends SqlEngine {
         }
     }
 
-    /** True if the channel retries its source every second. A manually configured channel usually does not. */
-    private boolean retriesEverySecond(String operation, long deadline) throws EngineException {
+    /** True if the channel's account stays, and it retries every second, which a manually configured one usually does not. */
+    private boolean isChannelCurrent(String operation, long deadline) throws EngineException {
         QueryResult channel =
                 commands.run(operation, RETRY_SETTINGS_SQL, deadline).get(0);
         return !channel.isEmpty()
+                && !settings().replicationAccount().isOutdated(channel.text(0, "USER"))
                 && channel.number(0, "CONNECTION_RETRY_INTERVAL", 0) == 1
                 && channel.number(0, "CONNECTION_RETRY_COUNT", 0) >= MIN_RETRIES;
     }

@@ -12,6 +12,7 @@ import org.haarbiter.agent.engine.ErrantTransactions;
 import org.haarbiter.agent.engine.ExitListener;
 import org.haarbiter.agent.engine.FollowRequest;
 import org.haarbiter.agent.engine.GracePeriod;
+import org.haarbiter.agent.engine.ManagedAccounts;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.ProgressListener;
 import org.haarbiter.agent.engine.PromoteRequest;
@@ -253,6 +254,11 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
     }
 
     @Override
+    public final @Nullable ManagedAccounts managedAccounts() {
+        return settings().replicationAccount().isManaged() ? new SqlManagedAccounts(local) : null;
+    }
+
+    @Override
     public void storeState() {
         originals.flush();
     }
@@ -311,7 +317,8 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
     public final void promote(PromoteRequest request, BooleanSupplier leaseValid, Duration timeout)
             throws EngineException {
         if (!local.shutdownLock().tryLock()) {
-            throw new EngineException("enabling writes: the server is being restarted");
+            throw new EngineException(
+                    "enabling writes: the server is being restarted, or its accounts are being changed");
         }
         try {
             rebuilds.requireCompleteData("enabling writes");
@@ -393,7 +400,8 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
         long deadline = System.nanoTime() + timeout.toNanos();
         removeExternalChannel(deadline);
         if (!local.shutdownLock().tryLock()) {
-            throw new EngineException("replicating from " + request.source() + ": the server is being restarted");
+            throw new EngineException("replicating from " + request.source()
+                    + ": the server is being restarted, or its accounts are being changed");
         }
         try {
             replicateFrom(request, Duration.ofNanos(deadline - System.nanoTime()));

@@ -125,7 +125,9 @@ public record SqlInspector(Credentials account, @Nullable Path ca, boolean maria
                         "accounts.sql",
                                 accountScript(SqlAccounts.create(dialect, version, agent, replication), superReadOnly),
                         "accounts-undo.sql",
-                                accountScript(SqlAccounts.drop(agent.user(), replication.user()), superReadOnly),
+                                accountScript(
+                                        SqlAccounts.drop(List.of(agent.user()), List.of(replication.user())),
+                                        superReadOnly),
                         "online.sql", plan.statements(),
                         "online-undo.sql", plan.undoStatements(),
                         "zz-ha-arbiter.cnf",

@@ -26,6 +26,9 @@ import redis.clients.jedis.exceptions.JedisDataException;
 public final class RedisAdminSession implements AutoCloseable {
     private static final int TIMEOUT_MILLIS = 10_000;
 
+    /** What a joined agent needs in addition, to maintain the replication account. */
+    private static final List<String> JOIN_RULES = List.of("+acl|users", "+acl|setuser", "+acl|deluser");
+
     private final HostPort address;
     private final RedisConfigFile file;
     private Connection connection;
@@ -90,16 +93,24 @@ public final class RedisAdminSession implements AutoCloseable {
         return names;
     }
 
-    /** True if an account of this name exists, and does not have this password. */
-    public boolean isTaken(Credentials account) throws EngineException {
-        List<String> rules = AclRequirements.rulesOf(account.user(), call("ACL", "LIST"));
-        return !rules.isEmpty() && !rules.contains(AclRequirements.passwordRule(account.password()));
+    /** True if an account of this name exists, and is not from an earlier join of this server or of the one it was copied from. */
+    public boolean isTaken(String user) throws EngineException {
+        List<String> rules = AclRequirements.rulesOf(user, call("ACL", "LIST"));
+        return !rules.isEmpty()
+                && !(rules.containsAll(JOIN_RULES) && rules.contains("&" + SentinelDiscovery.HELLO_CHANNEL));
+    }
+
+    /** The names of all accounts. */
+    public List<String> users() throws EngineException {
+        return ((List<?>) call("ACL", "USERS"))
+                .stream().map(RedisConnection::text).toList();
     }
 
     /** The line for a configuration or ACL file that defines the agent's account. It contains only the password's hash. */
     public static String accountLine(Credentials agent) {
         return "user " + agent.user() + " "
-                + AclRequirements.accountRules(AclRequirements.passwordRule(agent.password()));
+                + AclRequirements.accountRules("resetpass " + AclRequirements.passwordRule(agent.password())) + " "
+                + String.join(" ", JOIN_RULES);
     }
 
     /** Creates the account of {@link #accountLine} until the server restarts. */

@@ -30,6 +30,7 @@ final class RedisChangeLog {
             "CLUSTER INFO",
             "CLUSTER NODES",
             "ACL LIST",
+            "ACL USERS",
             "ACL DRYRUN");
 
     private record Change(String description, long nanos) {}
@@ -46,7 +47,7 @@ final class RedisChangeLog {
         }
         String[] masked = command.clone();
         for (int i = 1; i < masked.length; i++) {
-            if (command[i - 1].equals("masterauth")) {
+            if (command[i - 1].equals("masterauth") || command[i].matches("#\\p{XDigit}{64}")) {
                 masked[i] = "(hidden)";
             }
         }

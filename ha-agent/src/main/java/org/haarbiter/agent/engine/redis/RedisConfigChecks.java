@@ -14,6 +14,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.haarbiter.agent.engine.CertificateExpiry;
+import org.haarbiter.agent.engine.ReplicationAccount;
 import org.haarbiter.agent.engine.inspect.ServerInspector;
 import org.haarbiter.agent.engine.inspect.SkippedCheck;
 import org.haarbiter.agent.process.FilePermissions;
@@ -352,7 +353,10 @@ final class RedisConfigChecks {
         ConfigSnapshot digests = ConfigSnapshot.UNKNOWN;
         if (aclReply instanceof List<?> lines) {
             digests = accountDigests.digests(
-                    lines.stream().map(RedisConnection::text).toList(),
+                    lines.stream()
+                            .map(RedisConnection::text)
+                            .filter(line -> !isManagedAccount(line))
+                            .toList(),
                     List.of(settings.agent().user(), ServerInspector.AGENT_USER, settings.masterUser(config)),
                     info.instance().version(),
                     settings.masterPassword(config));
@@ -371,6 +375,12 @@ final class RedisConfigChecks {
             RedisConnection.check(aclReply);
         }
         return new ConfigSnapshot(digests.kind(), digests.accounts(), shared);
+    }
+
+    /** True for the line of a managed replication account. They differ between members during a rotation. */
+    private boolean isManagedAccount(String aclLine) {
+        ReplicationAccount account = settings.replicationAccount();
+        return account != null && account.generationOf(aclLine.replaceFirst("^user (\\S*).*", "$1")) >= 0;
     }
 
     private String findRenamedCommands(RedisConnection connection, long deadlineNanos) throws RedisException {

@@ -17,9 +17,11 @@ import org.haarbiter.agent.engine.ExitListener;
 import org.haarbiter.agent.engine.FollowRequest;
 import org.haarbiter.agent.engine.GracePeriod;
 import org.haarbiter.agent.engine.HostUsage;
+import org.haarbiter.agent.engine.ManagedAccounts;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.ProgressListener;
 import org.haarbiter.agent.engine.PromoteRequest;
+import org.haarbiter.agent.engine.ReplicationAccount;
 import org.haarbiter.agent.engine.ServerPreparer;
 import org.haarbiter.agent.engine.disk.RebuildMarker;
 import org.haarbiter.agent.process.ConnectionReset;
@@ -60,6 +62,7 @@ public final class RedisEngine implements Engine {
     private final RedisProbe probe;
     private final RedisOperations operations;
     private final RedisPreparer preparer;
+    private final @Nullable RedisManagedAccounts managedAccounts;
 
     /** True while this process is running a rebuild. */
     private final AtomicBoolean rebuilding = new AtomicBoolean();
@@ -92,11 +95,20 @@ public final class RedisEngine implements Engine {
         this.operations = new RedisOperations(
                 settings, connections, probe, exitHandler, connectionReset, commandConnection, fenceConnection);
         this.preparer = new RedisPreparer(settings, connections, housekeeper, probe.sourceNames());
+        ReplicationAccount account = settings.replicationAccount();
+        this.managedAccounts = account == null || !account.isManaged()
+                ? null
+                : new RedisManagedAccounts(account, connections, this::attachedProcess, housekeeper::recheck);
         housekeeper.start();
     }
 
     private @Nullable RedisProcess attachedProcess() {
         return probe.monitor().server();
+    }
+
+    @Override
+    public @Nullable ManagedAccounts managedAccounts() {
+        return managedAccounts;
     }
 
     @Override
@@ -326,6 +338,9 @@ public final class RedisEngine implements Engine {
 
     @Override
     public void close() {
+        if (managedAccounts != null) {
+            managedAccounts.close();
+        }
         exitHandler.close();
         housekeeper.close();
         operations.closeIdleSource();

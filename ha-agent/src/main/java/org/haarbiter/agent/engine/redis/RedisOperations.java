@@ -430,6 +430,10 @@ final class RedisOperations {
         if (account != null) {
             commands.add(
                     new String[] {"CONFIG", "SET", "masteruser", account.user(), "masterauth", account.password()});
+            if (request.reconnect() && settings.managesReplicationAccount()) {
+                // A connection keeps the account that it logged in with. A partial resync follows at once.
+                commands.add(new String[] {"CLIENT", "KILL", "TYPE", "master"});
+            }
         }
         if (!snapshot.info().readOnly()) {
             commands.add(new String[] {"CONFIG", "SET", "replica-read-only", "yes"});

@@ -103,7 +103,7 @@ final class RedisPreparer implements ServerPreparer {
         Map<String, String> values = new TreeMap<>(config);
         values.keySet()
                 .removeIf(name -> !ROLE_SETTINGS.contains(name)
-                        && (settings.replication() == null || !REPLICATION_ACCOUNT.contains(name)));
+                        && (settings.replicationAccount() == null || !REPLICATION_ACCOUNT.contains(name)));
         changes.forEach(change -> values.put(change.setting(), change.current()));
         // An agent that has lost its state directory may find its own drain.
         values.replace(MIN_REPLICAS, Integer.toString(LiveSettings.DRAINED), "0");
@@ -146,8 +146,11 @@ final class RedisPreparer implements ServerPreparer {
     }
 
     private List<ServerChange> planAdoption(State state, long deadline) throws EngineException, RedisException {
-        if (!state.value("requirepass").isEmpty()
-                && settings.masterPassword(state.config()).isEmpty()) {
+        // A release restores the server's own masterauth, which must then work.
+        String password = settings.managesReplicationAccount()
+                ? state.value("masterauth")
+                : settings.masterPassword(state.config());
+        if (!state.value("requirepass").isEmpty() && password.isEmpty()) {
             throw new EngineException(
                     "The server has requirepass but no masterauth, so it could not replicate after a switch."
                             + " Run CONFIG SET masterauth PASSWORD, and write it into the configuration file.");
@@ -195,6 +198,7 @@ final class RedisPreparer implements ServerPreparer {
         boolean replicated = !source.isEmpty() && !source.equals(RedisAdoptionPlan.FENCED);
         if (!state.source().isEmpty()
                 && !replicated
+                && !settings.managesReplicationAccount()
                 && values.getOrDefault("masterauth", "").isEmpty()) {
             // The server had no replication account, and needs one now.
             REPLICATION_ACCOUNT.forEach(values::remove);

@@ -8,6 +8,7 @@ import java.util.regex.Pattern;
 import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.EngineContext;
 import org.haarbiter.agent.engine.EngineSettings;
+import org.haarbiter.agent.engine.ReplicationAccount;
 import org.haarbiter.agent.engine.ServerCommands;
 import org.haarbiter.agent.engine.ServerTimeouts;
 import org.haarbiter.common.model.HostPort;
@@ -24,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  * @param dataDirectory the server's directory as the agent sees it; null for the directory that the server reports
  * @param agent the agent's account on the server
  * @param credentialsFile the file that holds user and password, for messages only
- * @param replication the account that replicas use to log in to their source; null if it is set in the servers' own
+ * @param replicationAccount the account that replicas use to log in to their source; null if it is set in the servers' own
  *     configuration
  * @param renamedCommands the server's names for the commands that the agent uses, by their standard names
  * @param tls the TLS settings for the agent's connections to the server; null for plaintext
@@ -40,7 +41,7 @@ public record RedisSettings(
         @Nullable Path dataDirectory,
         Credentials agent,
         String credentialsFile,
-        @Nullable Credentials replication,
+        @Nullable ReplicationAccount replicationAccount,
         Map<String, String> renamedCommands,
         @Nullable TlsSettings tls,
         ServerTimeouts timeouts,
@@ -55,10 +56,10 @@ public record RedisSettings(
     public static RedisSettings read(SettingsSection section, EngineContext context) {
         Path agentFile = section.path("credentials-file");
         Credentials agent = Credentials.read(section, "credentials-file", agentFile);
-        Credentials replication = section.has("replication-credentials-file")
-                ? Credentials.read(
-                        section, "replication-credentials-file", section.path("replication-credentials-file"))
-                : null;
+        ReplicationAccount replication =
+                section.has(ReplicationAccount.FILE_KEY) || section.has(ReplicationAccount.MANAGED_KEY)
+                        ? ReplicationAccount.read(section, context)
+                        : null;
         return new RedisSettings(
                 context.address(),
                 section.has("socket") ? section.path("socket") : null,
@@ -99,12 +100,23 @@ public record RedisSettings(
         return new RedisEngine(this);
     }
 
+    /** The replication account's current name and password; null if the server's own settings apply. */
+    public @Nullable Credentials replication() {
+        return replicationAccount == null || !replicationAccount.hasPassword() ? null : replicationAccount.current();
+    }
+
+    /** True if the agent creates the replication account, which then exists only while the server has an agent. */
+    boolean managesReplicationAccount() {
+        return replicationAccount != null && replicationAccount.isManaged();
+    }
+
     /**
      * Returns the replication account; empty for the default user.
      *
      * @param config a {@code CONFIG GET} result that includes {@code masteruser}
      */
     String masterUser(Map<String, String> config) {
+        Credentials replication = replication();
         return replication != null ? replication.user() : config.getOrDefault("masteruser", "");
     }
 
@@ -114,6 +126,7 @@ public record RedisSettings(
      * @param config a {@code CONFIG GET} result that includes {@code masterauth}
      */
     String masterPassword(Map<String, String> config) {
+        Credentials replication = replication();
         return replication != null ? replication.password() : config.getOrDefault("masterauth", "");
     }
 

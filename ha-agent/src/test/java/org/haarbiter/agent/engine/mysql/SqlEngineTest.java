@@ -6,6 +6,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import org.haarbiter.agent.engine.PromoteRequest;
+import org.haarbiter.agent.engine.ReplicationAccount;
 import org.haarbiter.agent.engine.ServerCommands;
 import org.haarbiter.agent.engine.ServerTimeouts;
 import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
@@ -27,7 +28,7 @@ class SqlEngineTest {
                 directory,
                 account,
                 "none",
-                account,
+                ReplicationAccount.of(account),
                 ReplicationTls.NONE,
                 null,
                 new ServerTimeouts(1_000, 1_000, 1_000, 100),

@@ -86,6 +86,7 @@ public final class CommandTable {
                     .checking(EnrollmentCommands::checkToken),
             onState(AdminCommand.RevokeToken.class, EnrollmentCommands::revokeToken),
             onState(AdminCommand.RevokeCertificate.class, EnrollmentCommands::revokeCertificate),
+            onState(AdminCommand.RotatePassword.class, EnrollmentCommands::rotatePassword),
             onState(AdminCommand.RemoveEndpoints.class, EndpointCommands::remove),
             override(AdminCommand.DrainEndpoint.class, EndpointCommands.Action.DRAIN),
             override(AdminCommand.UndrainEndpoint.class, EndpointCommands.Action.UNDRAIN),

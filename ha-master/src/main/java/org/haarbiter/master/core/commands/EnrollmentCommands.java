@@ -5,9 +5,11 @@ import java.util.Objects;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.model.NameSyntax;
 import org.haarbiter.master.core.enrollment.Enrollments;
+import org.haarbiter.master.core.enrollment.GroupPassword;
 import org.haarbiter.master.core.rules.CommandOutcome;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.EnrollmentEntries;
+import org.haarbiter.master.core.state.PasswordEntries;
 import org.jspecify.annotations.Nullable;
 
 /** Validates the commands on join tokens and certificates. */
@@ -87,6 +89,29 @@ final class EnrollmentCommands {
                 new EnrollmentEntries.CertificateRevoked(
                         holder.keyId(), holder.label(), command.actor(), command.reason(), timestampMillis),
                 "the key of " + holder.label() + " is revoked");
+    }
+
+    static CommandOutcome rotatePassword(
+            ClusterState state, AdminCommand.RotatePassword command, long timestampMillis) {
+        String group = command.group();
+        if (state.group(group) == null) {
+            return CommandOutcome.rejected(
+                    "no adopted group '" + group + "'; agents change a replica's account only after 'hactl adopt'");
+        }
+        GroupPassword password = state.enrollments().passwords().get(group);
+        List<String> unmanaged = PasswordEntries.requiredMembers(state, group).stream()
+                .filter(member -> password == null || !password.progress().containsKey(member))
+                .toList();
+        if (password == null || !unmanaged.isEmpty()) {
+            return CommandOutcome.rejected("the masters do not manage the replication account of "
+                    + (unmanaged.isEmpty() ? group : String.join(", ", unmanaged))
+                    + " (must be from 'ha-agent join'); change the password on the servers and in each agent's"
+                    + " replication-credentials-file");
+        }
+        return CommandOutcome.accepted(
+                new PasswordEntries.PasswordCreated(
+                        group, password.generation(), command.actor(), command.reason(), timestampMillis),
+                "the rotation of the replication password of " + group + " has started");
     }
 
     private static List<String> hosts(AdminCommand.CreateToken command) {

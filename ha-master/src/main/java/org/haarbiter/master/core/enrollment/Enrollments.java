@@ -9,6 +9,7 @@ import java.util.TreeMap;
 import java.util.regex.Pattern;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MasterAddresses;
+import org.haarbiter.common.model.PasswordTask;
 import org.haarbiter.common.model.Roster;
 import org.jspecify.annotations.Nullable;
 import org.pcollections.TreePMap;
@@ -18,10 +19,16 @@ import org.pcollections.TreePMap;
  *
  * @param tokens the join tokens, by ID; expired ones are dropped when the next one is created
  * @param holders the agents and masters that have a certificate, by {@link Holder#id}
+ * @param passwords the state of the replication passwords, by group
  */
-public record Enrollments(SortedMap<String, Token> tokens, SortedMap<String, Holder> holders, Roster roster) {
+public record Enrollments(
+        SortedMap<String, Token> tokens,
+        SortedMap<String, Holder> holders,
+        Roster roster,
+        SortedMap<String, GroupPassword> passwords) {
     /** The state of an arbiter cluster that has issued nothing. */
-    public static final Enrollments NONE = new Enrollments(new TreeMap<>(), new TreeMap<>(), Roster.EMPTY);
+    public static final Enrollments NONE =
+            new Enrollments(new TreeMap<>(), new TreeMap<>(), Roster.EMPTY, new TreeMap<>());
 
     /** Bounds what a stolen token can add to the state. */
     public static final int MAX_HOLDERS_PER_GROUP = 64;
@@ -82,6 +89,7 @@ public record Enrollments(SortedMap<String, Token> tokens, SortedMap<String, Hol
     public Enrollments {
         tokens = persistent(tokens);
         holders = persistent(holders);
+        passwords = persistent(passwords);
     }
 
     /** The agent of this name, or the master if the group is empty; null if it is not enrolled. */
@@ -149,12 +157,12 @@ public record Enrollments(SortedMap<String, Token> tokens, SortedMap<String, Hol
 
     /** The state with other join tokens. */
     public Enrollments withTokens(SortedMap<String, Token> newTokens) {
-        return new Enrollments(newTokens, holders, roster);
+        return new Enrollments(newTokens, holders, roster, passwords);
     }
 
     /** The state with this holder added or replaced. */
     public Enrollments withHolder(Holder holder) {
-        return new Enrollments(tokens, persistent(holders).plus(holder.id(), holder), roster);
+        return new Enrollments(tokens, persistent(holders).plus(holder.id(), holder), roster, passwords);
     }
 
     /** The version follows the clock, so that agents also accept the changes of masters restored from a backup. */
@@ -170,7 +178,21 @@ public record Enrollments(SortedMap<String, Token> tokens, SortedMap<String, Hol
             }
         }
         return new Enrollments(
-                tokens, holders, new Roster(Math.max(roster.version() + 1, timestampMillis), voters, removed, revoked));
+                tokens,
+                holders,
+                new Roster(Math.max(roster.version() + 1, timestampMillis), voters, removed, revoked),
+                passwords);
+    }
+
+    /** The state with this password for the group. */
+    public Enrollments withPassword(String group, GroupPassword password) {
+        return new Enrollments(tokens, holders, roster, persistent(passwords).plus(group, password));
+    }
+
+    /** The task of this member's agent. */
+    public PasswordTask passwordTask(String group, String member) {
+        GroupPassword password = passwords.get(group);
+        return password == null ? PasswordTask.NONE : password.taskOf(member);
     }
 
     /** Avoids a copy of all holders for each certificate. */

@@ -450,6 +450,13 @@ public record ClusterState(
         return next.build();
     }
 
+    /** For a change that is not audited, and leaves the roster alone. */
+    ClusterState withEnrollments(Enrollments changed) {
+        Builder next = new Builder(this);
+        next.enrollments = changed;
+        return next.build();
+    }
+
     private List<AuditEvent> eventsWith(AuditEvent event) {
         List<AuditEvent> events = new ArrayList<>(recentEvents.size() + 1);
         events.addAll(

@@ -78,6 +78,7 @@ public sealed interface LogEntry permits LogEntry.OfGroup, LogEntry.AtAnyEpoch {
                     ChangeEntries.AtAnyEpoch,
                     EnrollmentEntries.AtAnyEpoch,
                     FleetEntries.AtAnyEpoch,
+                    PasswordEntries.AtAnyEpoch,
                     ReportEntries.AtAnyEpoch,
                     TransitionEntries.AtAnyEpoch {
         @Override

@@ -18,6 +18,7 @@ import java.util.TreeMap;
 import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.FollowRequest;
+import org.haarbiter.agent.engine.ReplicationAccount;
 import org.haarbiter.agent.engine.ServerCommands;
 import org.haarbiter.agent.engine.ServerPreparer;
 import org.haarbiter.agent.engine.ServerTimeouts;
@@ -106,7 +107,7 @@ class RedisPreparerIT {
                 null,
                 new Credentials(TestAccount.AGENT.user(), TestAccount.AGENT.password()),
                 "agent.yaml",
-                new Credentials("other", "other-secret"),
+                ReplicationAccount.of(new Credentials("other", "other-secret")),
                 Map.of(),
                 null,
                 new ServerTimeouts(10_000, 10_000, 10_000, 2),

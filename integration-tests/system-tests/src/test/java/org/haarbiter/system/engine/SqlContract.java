@@ -39,6 +39,7 @@ import org.haarbiter.agent.engine.FollowRequest;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.PromoteRequest;
 import org.haarbiter.agent.engine.RebuildOptions;
+import org.haarbiter.agent.engine.ReplicationAccount;
 import org.haarbiter.agent.engine.ServerCommands;
 import org.haarbiter.agent.engine.ServerTimeouts;
 import org.haarbiter.agent.engine.mysql.MariadbEngine;
@@ -47,6 +48,7 @@ import org.haarbiter.agent.engine.mysql.client.ExternalChannelSettings;
 import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
 import org.haarbiter.agent.engine.mysql.client.RebuildSettings;
 import org.haarbiter.agent.engine.mysql.client.ReplicationTls;
+import org.haarbiter.agent.engine.mysql.client.SqlAccounts;
 import org.haarbiter.common.model.ConfigSnapshot;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
@@ -133,7 +135,8 @@ abstract class SqlContract extends EngineContract<SqlServer> {
                 server.dataDir(),
                 new Credentials(TestAccount.AGENT.user(), password),
                 "/etc/ha-arbiter/agent.yaml",
-                new Credentials(TestAccount.REPLICATION.user(), TestAccount.REPLICATION.password()),
+                ReplicationAccount.of(
+                        new Credentials(TestAccount.REPLICATION.user(), TestAccount.REPLICATION.password())),
                 replication,
                 externalChannel,
                 new ServerTimeouts(HUNG_MILLIS, 5_000, 2_000, 2),
@@ -173,7 +176,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
                 dataDirectory,
                 defaults.agent(),
                 defaults.credentialsFile(),
-                defaults.replication(),
+                defaults.replicationAccount(),
                 defaults.replicationTls(),
                 null,
                 defaults.timeouts(),
@@ -458,7 +461,8 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         EngineNode<SqlServer> primary = nodes.get(0);
         EngineNode<SqlServer> replica = nodes.get(1);
         primary.server.executeAsRoot(
-                "GRANT EVENT ON *.* TO " + TestAccount.REPLICATION.user(),
+                "CREATE PROCEDURE " + SqlAccounts.EVENTS_PROCEDURE + "() " + SqlAccounts.EVENTS_SQL,
+                "GRANT EXECUTE ON PROCEDURE " + SqlAccounts.EVENTS_PROCEDURE + " TO " + TestAccount.REPLICATION.user(),
                 "SET GLOBAL event_scheduler=ON",
                 "CREATE TABLE app.ticks (id BIGINT AUTO_INCREMENT PRIMARY KEY, by_whom VARCHAR(90))",
                 "CREATE EVENT app.tick ON SCHEDULE EVERY 1 SECOND DO"

@@ -100,6 +100,9 @@ class MasterJoinIT {
                         .map(AgentEnrollment::groupSecret)
                         .distinct())
                 .hasSize(1);
+        assertThat(run("hactl", "group rotate-password orders --reason leaked").combined())
+                .as("agents that do not maintain a replication account")
+                .contains("the masters do not manage the replication account of db2");
         hactl("master remove m1 --yes --reason lost");
         setUp(4, "join " + NETWORK + "2:7501 --token " + masterToken);
         startMaster(4);

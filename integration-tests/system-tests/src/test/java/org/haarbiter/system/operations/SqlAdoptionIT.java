@@ -253,7 +253,7 @@ class SqlAdoptionIT {
                                 new Credentials(TestAccount.AGENT.user(), "unused"),
                                 new Credentials(TestAccount.REPLICATION.user(), "unused"))
                         .stream()
-                        .filter(sql -> sql.startsWith("GRANT"))
+                        .filter(sql -> sql.startsWith("GRANT") || sql.startsWith("CREATE DEFINER"))
                         .map(sql -> sql.replace("localhost", "%"))
                         .toArray(String[]::new));
         primary()

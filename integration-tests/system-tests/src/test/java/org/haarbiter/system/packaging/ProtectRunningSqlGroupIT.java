@@ -105,7 +105,12 @@ class ProtectRunningSqlGroupIT {
             assertThat(hosts.next("hactl inspect", "Reader-pass-1", 8)).contains("sync_relay_log");
             hosts.next("ha-master init", "");
             join();
-            assertUnchanged("settings while observed", settings, serverSettings());
+            assertUnchanged(
+                    "settings while observed, except for the plugin that a join installs on MySQL",
+                    settings,
+                    serverSettings().stream()
+                            .filter(line -> !line.contains("auth_socket"))
+                            .toList());
             checkWrites("join", MAX_GAP_MILLIS);
 
             hosts.next("hactl adopt", "orders");
@@ -248,7 +253,7 @@ class ProtectRunningSqlGroupIT {
         /** Omits the replication account, which stays while replication uses it. */
         private List<String> footprint() throws Exception {
             return collect(
-                    "mariadb -Ne \"SELECT User, Host FROM mysql.user WHERE User != 'ha_repl'\" && find /etc /var/lib/mysql ! -type d"
+                    "mariadb -Ne \"SELECT User, Host FROM mysql.user WHERE User NOT LIKE 'ha_repl_%'\" && find /etc /var/lib/mysql ! -type d"
                             + " | sed -nE '/ha-agent@|ha-helper|agent-orders|joined|ha-arbiter-hooks|\\.ha-arbiter/p'");
         }
 

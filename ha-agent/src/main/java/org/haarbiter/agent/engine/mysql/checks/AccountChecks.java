@@ -3,8 +3,10 @@ package org.haarbiter.agent.engine.mysql.checks;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeMap;
+import java.util.function.Predicate;
 import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
+import org.haarbiter.agent.engine.mysql.client.SocketAccount;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
 import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
 import org.haarbiter.common.model.ConfigSnapshot;
@@ -25,6 +27,9 @@ final class AccountChecks {
 
     private final String user;
     private final String replicationUser;
+
+    /** Matches the other accounts that the agent maintains. */
+    private final Predicate<String> isManaged;
 
     /** The accounts that the server or the distribution creates. */
     private static final List<String> SYSTEM_ACCOUNTS = List.of(
@@ -63,10 +68,22 @@ final class AccountChecks {
     }
 
     AccountChecks(MysqlSettings settings, SqlDialect dialect) {
-        this(settings.agent().user(), settings.replication().user(), dialect);
+        this(
+                settings.agent().user(),
+                settings.replication().user(),
+                dialect,
+                name -> settings.replicationAccount().isManaged()
+                        && (settings.replicationAccount().generationOf(name) >= 0
+                                || name.equals(SocketAccount.user(
+                                        dialect, settings.agent().user()))));
     }
 
     AccountChecks(String user, String replicationUser, SqlDialect dialect) {
+        this(user, replicationUser, dialect, name -> false);
+    }
+
+    private AccountChecks(String user, String replicationUser, SqlDialect dialect, Predicate<String> isManaged) {
+        this.isManaged = isManaged;
         this.dialect = dialect;
         this.user = user;
         this.replicationUser = replicationUser;
@@ -97,7 +114,7 @@ final class AccountChecks {
             String host = grantee.host();
             canSeeAccounts |= !name.equals(user);
             // Installers create an anonymous account for the server's host name, which differs between servers.
-            if (name.equals(user) || name.isEmpty() || SYSTEM_ACCOUNTS.contains(name)) {
+            if (name.equals(user) || name.isEmpty() || SYSTEM_ACCOUNTS.contains(name) || isManaged.test(name)) {
                 continue;
             }
             if (!rows.text(i, 2).isEmpty()) {

@@ -7,6 +7,7 @@ import org.haarbiter.agent.engine.mysql.client.CommandRunner;
 import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
+import org.haarbiter.agent.engine.mysql.client.SqlAccounts;
 import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
@@ -110,7 +111,8 @@ public final class EventScheduler {
                             rows.length + " scheduled event(s) would stay disabled with this server as the primary.",
                             running == null
                                     ? MANAGE_REMEDY + ", or enable the events manually after each switch."
-                                    : "Grant EVENT to the replication account, so that the agent can see which events run on the primary."));
+                                    : "Let the replication account call " + SqlAccounts.EVENTS_PROCEDURE
+                                            + " on the primary (docs/how-to/prepare-mysql.md), so that the agent can see which events run there."));
         }
     }
 

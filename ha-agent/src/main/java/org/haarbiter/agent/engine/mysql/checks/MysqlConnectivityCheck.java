@@ -126,8 +126,10 @@ final class MysqlConnectivityCheck {
                     case TOO_MANY_CONNECTIONS, TOO_MANY_USER_CONNECTIONS, SHUTTING_DOWN -> null;
                     case MysqlConnection.UNKNOWN_PLUGIN -> null;
                     case MysqlException.ACCESS_DENIED ->
-                        ConnectivityFailure.rejected(account + " cannot log in to the source (error " + e.code()
-                                + "): run ALTER USER, or fix replication-credentials-file");
+                        ConnectivityFailure.rejected(account + " cannot log in to the source (error " + e.code() + "): "
+                                + (settings.replicationAccount().isManaged()
+                                        ? "check that member's agent, which creates the account"
+                                        : "run ALTER USER, or fix replication-credentials-file"));
                     case SECURE_TRANSPORT_REQUIRED ->
                         ConnectivityFailure.rejected(
                                 account + " cannot log in to the source without TLS: set replication-tls");

@@ -15,6 +15,7 @@ import org.haarbiter.agent.engine.mysql.client.LocalServer;
 import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
+import org.haarbiter.agent.engine.mysql.client.SqlAccounts;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.ServerState;
@@ -30,8 +31,7 @@ import org.slf4j.LoggerFactory;
 public final class RunningEvents {
     private static final Logger LOG = LoggerFactory.getLogger(RunningEvents.class);
 
-    private static final String SQL = "SELECT @@global.read_only, @@global.event_scheduler;"
-            + "SELECT EVENT_SCHEMA, EVENT_NAME, STATUS FROM information_schema.EVENTS";
+    private static final String STATE_SQL = "SELECT @@global.read_only, @@global.event_scheduler;";
 
     /** The key of the scheduler itself. The keys of events contain a dot. */
     private static final String SCHEDULER = "scheduler";
@@ -101,15 +101,17 @@ public final class RunningEvents {
         if (!isManaged() || observation == null || observation.state() != ServerState.RUNNING) {
             return;
         }
-        List<QueryResult> own = session.run(SQL, deadline);
+        List<QueryResult> own = session.run(STATE_SQL + SqlAccounts.EVENTS_SQL, deadline);
         HostPort source = observation.source();
         if (source == null) {
             update(own, false);
-        } else if (!own.get(1).isEmpty() || !source.equals(askedSource)) {
+        } else if (local.settings().replicationAccount().hasPassword()
+                && (!own.get(1).isEmpty() || !source.equals(askedSource))) {
             long sourceDeadline = System.nanoTime() + SOURCE_TIMEOUT_NANOS;
             try (MysqlConnection remote =
                     local.openRemoteSession(source, local.settings().replication(), sourceDeadline)) {
-                if (update(remote.run(SQL, sourceDeadline), true)) {
+                if (update(
+                        remote.run(STATE_SQL + "CALL " + SqlAccounts.EVENTS_PROCEDURE + "()", sourceDeadline), true)) {
                     askedSource = source;
                 }
             } catch (IOException | MysqlException e) {

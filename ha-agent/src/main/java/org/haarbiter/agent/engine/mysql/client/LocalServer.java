@@ -3,6 +3,7 @@ package org.haarbiter.agent.engine.mysql.client;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.security.GeneralSecurityException;
+import java.util.List;
 import java.util.concurrent.locks.ReentrantLock;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.probe.ServerMonitor;
@@ -27,6 +28,7 @@ public final class LocalServer {
     private final ExitHandler exitHandler;
     private final ServerMonitor<ServerProcess> monitor;
     private final ReentrantLock shutdownLock = new ReentrantLock();
+    private final SocketAccount socketAccount;
     private volatile boolean adopted;
     private volatile boolean configInstalled;
 
@@ -34,6 +36,7 @@ public final class LocalServer {
     public LocalServer(MysqlSettings settings, SqlDialect dialect, ServerProbe<ServerProcess> probe) {
         this.settings = settings;
         this.dialect = dialect;
+        this.socketAccount = new SocketAccount(settings, dialect, shutdownLock);
         this.locator = new SqlProcessLocator(settings.socket(), settings.dataDirectory());
         this.connectionReset = new ConnectionReset(settings.address());
         this.exitHandler =
@@ -85,7 +88,7 @@ public final class LocalServer {
 
     /**
      * Keeps a planned shutdown apart from a promotion, and from a repoint: MySQL 8.0 can hang if it is stopped during
-     * START REPLICA.
+     * START REPLICA. A change of accounts holds it too.
      */
     public ReentrantLock shutdownLock() {
         return shutdownLock;
@@ -186,8 +189,29 @@ public final class LocalServer {
         return pid;
     }
 
-    /** A new, separate session with the process that serves the socket now. */
+    /** Usable only on a server that has joined. */
+    public SocketAccount socketAccount() {
+        return socketAccount;
+    }
+
+    /**
+     * A new, separate session with the process that serves the socket now. A joined server that has another member's
+     * accounts, from a rebuild or a backup, first gets this host's password for the agent.
+     */
     public MysqlConnection openSession(long deadlineNanos) throws MysqlException {
+        try {
+            return logIn(deadlineNanos);
+        } catch (MysqlException e) {
+            if (e.code() != MysqlException.ACCESS_DENIED
+                    || !settings.replicationAccount().isManaged()) {
+                throw e;
+            }
+            socketAccount.run(List.of(SqlAccounts.setAgentPassword(dialect, settings.agent())), deadlineNanos);
+            return logIn(deadlineNanos);
+        }
+    }
+
+    private MysqlConnection logIn(long deadlineNanos) throws MysqlException {
         MysqlConnection session;
         try {
             session = connectSocket();

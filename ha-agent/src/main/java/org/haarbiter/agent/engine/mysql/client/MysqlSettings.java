@@ -2,6 +2,7 @@ package org.haarbiter.agent.engine.mysql.client;
 
 import java.nio.file.Path;
 import org.haarbiter.agent.engine.EngineContext;
+import org.haarbiter.agent.engine.ReplicationAccount;
 import org.haarbiter.agent.engine.ServerCommands;
 import org.haarbiter.agent.engine.ServerTimeouts;
 import org.haarbiter.common.model.HostPort;
@@ -18,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  * @param dataDirectory the server's data directory; the agent writes a small file there each second to check the disk
  * @param agent the agent's account on the server
  * @param credentialsFile the file with the user name and password, for messages only
- * @param replication the account with which replicas log in to their source
+ * @param replicationAccount the account with which replicas log in to their source
  * @param replicationTls how replicas connect to their source
  * @param externalChannel the channel from another cluster that moves with the primary; null for none
  * @param timeouts the timeouts for the server
@@ -32,19 +33,23 @@ public record MysqlSettings(
         Path dataDirectory,
         Credentials agent,
         String credentialsFile,
-        Credentials replication,
+        ReplicationAccount replicationAccount,
         ReplicationTls replicationTls,
         @Nullable ExternalChannelSettings externalChannel,
         ServerTimeouts timeouts,
         RebuildSettings rebuild,
         boolean manageEvents) {
 
+    /** The replication account's current name and password. */
+    public Credentials replication() {
+        return replicationAccount.current();
+    }
+
     /** Reads the {@code server} section, and records each error in it. */
     public static MysqlSettings read(SettingsSection section, EngineContext context) {
         Path agentFile = section.path("credentials-file");
         Credentials agent = Credentials.read(section, "credentials-file", agentFile);
-        Credentials replication =
-                Credentials.read(section, "replication-credentials-file", section.path("replication-credentials-file"));
+        ReplicationAccount replication = ReplicationAccount.read(section, context);
         return new MysqlSettings(
                 section.path("socket"),
                 context.address(),

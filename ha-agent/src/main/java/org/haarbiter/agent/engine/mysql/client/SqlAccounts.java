@@ -3,50 +3,110 @@ package org.haarbiter.agent.engine.mysql.client;
 import java.util.ArrayList;
 import java.util.List;
 import org.haarbiter.common.settings.Credentials;
-import org.jspecify.annotations.Nullable;
 
 /**
- * The statements that create and drop the agent's account and the replication account. Each list is for one session,
- * can be repeated, and writes nothing to the binary log, so it must be run on every member. The caller turns MySQL's
- * {@code super_read_only} off meanwhile. A rebuild copies the donor's accounts, so both passwords must be the same in
- * the whole group.
+ * The statements that create and drop the arbiter's accounts. Each list is for one session, can be repeated, and writes
+ * nothing to the binary log, so it must be run on every member. The caller turns MySQL's {@code super_read_only} off
+ * meanwhile.
  */
 public final class SqlAccounts {
+    /** Lists the scheduled events for a replica's agent. The privilege that shows them would also allow dropping them. */
+    public static final String EVENTS_PROCEDURE = "mysql.ha_list_events";
+
+    /** The query of {@link #EVENTS_PROCEDURE}. */
+    public static final String EVENTS_SQL = "SELECT EVENT_SCHEMA, EVENT_NAME, STATUS FROM information_schema.EVENTS";
+
     private static final String NO_BINARY_LOG = "SET SESSION sql_log_bin=0";
+    private static final String DROP_PROCEDURE = "DROP PROCEDURE IF EXISTS " + EVENTS_PROCEDURE;
 
     private SqlAccounts() {}
 
-    /** Creates both accounts with their privileges. An existing account keeps its password. */
+    /**
+     * Creates the accounts for an operator who maintains them. An existing account keeps its password. A rebuild copies the
+     * donor's accounts, so both passwords must be the same in the whole group.
+     */
     public static List<String> create(
             SqlDialect dialect, String serverVersion, Credentials agent, Credentials replication) {
-        String local = agentAccount(agent.user());
-        String remote = replicationAccount(replication.user());
-        boolean mysql = dialect == SqlDialect.MYSQL;
-        List<String> sql =
-                new ArrayList<>(List.of(NO_BINARY_LOG, createUser(local, agent), createUser(remote, replication)));
-        sql.addAll(List.of(dialect.grantSql(agent.user()).split("; ", -1)));
-        // For scheduled events, and for the variables and plugins that an adoption changes.
-        sql.add("GRANT EVENT, " + dialect.definerPrivilege(serverVersion)
-                + (mysql ? ", PERSIST_RO_VARIABLES_ADMIN" : ", SUPER, BINLOG ADMIN") + " ON *.* TO " + local);
-        if (mysql) {
-            sql.add("GRANT INSERT, DELETE ON mysql.plugin TO " + local);
-        }
-        // A replica's agent reads its source's binary log position and the status of its events.
-        sql.add("GRANT REPLICATION SLAVE, REPLICATION CLIENT, EVENT" + (mysql ? ", BACKUP_ADMIN" : "") + " ON *.* TO "
-                + remote);
+        List<String> sql = createAgent(dialect, serverVersion, agent, "");
+        sql.addAll(createReplication(dialect, replication));
         return sql;
     }
 
     /**
-     * Reverses {@link #create}.
+     * Creates the agent's account, unless it exists, and the procedure that it defines.
      *
-     * @param replicationUser null to keep the replication account
+     * @param comment the procedure's comment. The procedure comes first, so that this also marks an incomplete account
      */
-    public static List<String> drop(String agentUser, @Nullable String replicationUser) {
-        return List.of(
+    public static List<String> createAgent(
+            SqlDialect dialect, String serverVersion, Credentials agent, String comment) {
+        String local = localAccount(agent.user());
+        boolean mysql = dialect == SqlDialect.MYSQL;
+        List<String> sql = new ArrayList<>(List.of(
                 NO_BINARY_LOG,
-                "DROP USER IF EXISTS " + agentAccount(agentUser)
-                        + (replicationUser == null ? "" : ", " + replicationAccount(replicationUser)));
+                DROP_PROCEDURE,
+                "CREATE DEFINER=" + local + " PROCEDURE " + EVENTS_PROCEDURE + "() COMMENT "
+                        + SqlLiterals.quote(comment) + " READS SQL DATA " + EVENTS_SQL,
+                createUser(local, agent)));
+        sql.addAll(List.of(dialect.grantSql(agent.user()).split("; ", -1)));
+        // For scheduled events, and for the variables and plugins that an adoption changes.
+        sql.add("GRANT EVENT, " + dialect.definerPrivilege(serverVersion)
+                + (mysql ? ", PERSIST_RO_VARIABLES_ADMIN" : ", SUPER, BINLOG ADMIN") + " ON *.* TO " + local);
+        sql.add(grantProcedure(local));
+        if (mysql) {
+            sql.add("GRANT INSERT, DELETE ON mysql.plugin TO " + local);
+        }
+        return sql;
+    }
+
+    /** Creates a replication account, unless it exists. The session's binary log must be off. */
+    public static List<String> createReplication(SqlDialect dialect, Credentials replication) {
+        String remote = replicationAccount(replication.user());
+        return List.of(
+                createUser(remote, replication),
+                grantProcedure(remote),
+                "GRANT " + replicationPrivileges(dialect) + " ON *.* TO " + remote);
+    }
+
+    /** Sets the password of the agent's account. The session's binary log must be off. */
+    public static String setAgentPassword(SqlDialect dialect, Credentials agent) {
+        // A rebuild may bring this password back as a former one.
+        return "ALTER USER " + localAccount(agent.user()) + " IDENTIFIED BY " + SqlLiterals.quote(agent.password())
+                + (dialect == SqlDialect.MYSQL ? " PASSWORD HISTORY 0 PASSWORD REUSE INTERVAL 0 DAY" : "");
+    }
+
+    /** Grants the {@link SocketAccount} what it needs. The session's binary log must be off. */
+    public static List<String> grantToSocketAccount(SqlDialect dialect, String user) {
+        String account = localAccount(user);
+        return List.of(
+                "GRANT CREATE USER, " + replicationPrivileges(dialect)
+                        + (dialect == SqlDialect.MYSQL
+                                ? ", SYSTEM_USER, CONNECTION_ADMIN, SYSTEM_VARIABLES_ADMIN"
+                                : ", READ_ONLY ADMIN, BINLOG ADMIN")
+                        + " ON *.* TO " + account + " WITH GRANT OPTION",
+                grantProcedure(account) + " WITH GRANT OPTION");
+    }
+
+    /** Drops the procedure, and these local accounts and replication accounts. */
+    public static List<String> drop(List<String> localUsers, List<String> replicationUsers) {
+        List<String> sql = new ArrayList<>(List.of(NO_BINARY_LOG));
+        replicationUsers.forEach(user -> sql.add(dropReplication(user)));
+        localUsers.forEach(user -> sql.add("DROP USER IF EXISTS " + localAccount(user)));
+        sql.add(DROP_PROCEDURE);
+        return sql;
+    }
+
+    /** Drops a replication account. The session's binary log must be off. */
+    public static String dropReplication(String user) {
+        return "DROP USER IF EXISTS " + replicationAccount(user);
+    }
+
+    /** A replica's agent also reads its source's binary log position. */
+    private static String replicationPrivileges(SqlDialect dialect) {
+        return "REPLICATION SLAVE, REPLICATION CLIENT" + (dialect == SqlDialect.MYSQL ? ", BACKUP_ADMIN" : "");
+    }
+
+    private static String grantProcedure(String account) {
+        return "GRANT EXECUTE ON PROCEDURE " + EVENTS_PROCEDURE + " TO " + account;
     }
 
     private static String createUser(String account, Credentials credentials) {
@@ -54,7 +114,8 @@ public final class SqlAccounts {
                 + " PASSWORD EXPIRE NEVER";
     }
 
-    private static String agentAccount(String user) {
+    /** The account of this user for logins through the socket. */
+    public static String localAccount(String user) {
         return SqlLiterals.quote(user) + "@'localhost'";
     }
 

@@ -15,8 +15,8 @@ final class SqlChangeLog {
     private static final Logger LOG = LoggerFactory.getLogger(SqlChangeLog.class);
 
     /** Matches the beginning of a query, or of a statement that sets only variables of its own session. */
-    private static final Pattern READ_ONLY =
-            Pattern.compile("\\s*(SELECT |SHOW |DO |SET (?!.*GLOBAL )(SESSION |@\\w)|$)");
+    private static final Pattern READ_ONLY = Pattern.compile("\\s*(SELECT |SHOW |DO |CALL "
+            + Pattern.quote(SqlAccounts.EVENTS_PROCEDURE) + "|SET (?!.*GLOBAL )(SESSION |@\\w)|$)");
 
     /**
      * A request that the server keeps rejecting is logged once per interval; a failed step is retried ten times a

@@ -26,6 +26,7 @@ import java.util.concurrent.TimeUnit;
 import javax.crypto.Cipher;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLSocket;
+import org.haarbiter.agent.engine.ReplicationAccount;
 import org.haarbiter.agent.engine.ServerCommands;
 import org.haarbiter.agent.engine.ServerTimeouts;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
@@ -86,7 +87,7 @@ class MysqlConnectivityCheckTest {
                 Path.of("none"),
                 new Credentials("agent", ""),
                 "none",
-                new Credentials("repl", PASSWORD),
+                ReplicationAccount.of(new Credentials("repl", PASSWORD)),
                 tls,
                 null,
                 new ServerTimeouts(1_000, 1_000, 1_000, 100),

@@ -22,6 +22,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import javax.net.ssl.SSLSocket;
+import org.haarbiter.agent.engine.ReplicationAccount;
 import org.haarbiter.agent.engine.ServerCommands;
 import org.haarbiter.agent.engine.ServerTimeouts;
 import org.haarbiter.agent.engine.mysql.MariadbEngine;
@@ -178,7 +179,7 @@ class BackupConnectionTest {
                 directory,
                 new Credentials("agent", ""),
                 "none",
-                new Credentials("repl", "secret"),
+                ReplicationAccount.of(new Credentials("repl", "secret")),
                 ReplicationTls.NONE,
                 null,
                 new ServerTimeouts(1_000, 1_000, 1_000, 100),

@@ -1,0 +1,115 @@
+package org.haarbiter.agent.engine.mysql.client;
+
+import java.io.IOException;
+import java.util.List;
+import java.util.concurrent.locks.ReentrantLock;
+
+/**
+ * The account with which a joined agent changes accounts. It has no password: the server accepts it only through its
+ * socket, from its own operating system user. So it still works after a rebuild has replaced all accounts with the
+ * donor's. Thread-safe.
+ */
+public final class SocketAccount {
+    /** A promotion in between has turned {@code read_only} off, and must not be undone. */
+    private static final String RESTORE_READ_ONLY = "SET GLOBAL super_read_only=@@global.read_only";
+
+    private static final long RESTORE_TIMEOUT_NANOS = 5_000_000_000L;
+
+    private final MysqlSettings settings;
+    private final SqlDialect dialect;
+    private final ReentrantLock lock;
+
+    /** The statements that undo what the last change needed; empty once they have succeeded. */
+    private volatile String restoreSql = "";
+
+    /** Changes hold the lock, which keeps them apart from a promotion. */
+    SocketAccount(MysqlSettings settings, SqlDialect dialect, ReentrantLock lock) {
+        this.settings = settings;
+        this.dialect = dialect;
+        this.lock = lock;
+    }
+
+    /** The account's name. MariaDB 10.11 requires that of the operating system user. */
+    public static String user(SqlDialect dialect, String agentUser, String systemUser) {
+        return dialect == SqlDialect.MYSQL ? agentUser + "_socket" : systemUser;
+    }
+
+    /** The account's name for the user of this process. */
+    public static String user(SqlDialect dialect, String agentUser) {
+        return user(dialect, agentUser, System.getProperty("user.name"));
+    }
+
+    /** Runs the statements without the binary log, also on a read-only server. Without any, only completes an earlier change. */
+    public void run(List<String> statements, long deadline) throws MysqlException {
+        if (statements.isEmpty() && restoreSql.isEmpty()) {
+            return;
+        }
+        if (!lock.tryLock()) {
+            throw MysqlException.timeout("the server is being restarted, or is changing its role");
+        }
+        try {
+            if (!statements.isEmpty()) {
+                change(statements, deadline);
+            }
+        } finally {
+            try {
+                restore();
+            } finally {
+                lock.unlock();
+            }
+        }
+    }
+
+    private void change(List<String> statements, long deadline) throws MysqlException {
+        try (MysqlConnection session = open(deadline)) {
+            String prepareSql = "SET SESSION sql_log_bin=0";
+            if (dialect == SqlDialect.MYSQL) {
+                QueryResult state = session.run("SELECT @@super_read_only, @@event_scheduler", deadline)
+                        .get(0);
+                if (state.text(0, 0).equals("1")) {
+                    // read_only stays on. It does not stop the events of a former primary, whose definers may bypass
+                    // it.
+                    boolean scheduler = state.text(0, 1).equals("ON");
+                    prepareSql +=
+                            (scheduler ? ";SET GLOBAL event_scheduler=OFF" : "") + ";SET GLOBAL super_read_only=0";
+                    if (scheduler || restoreSql.isEmpty()) {
+                        restoreSql = RESTORE_READ_ONLY + (scheduler ? ";SET GLOBAL event_scheduler=ON" : "");
+                    }
+                }
+            }
+            // One request, so that an exit of the agent cannot leave the variables changed.
+            session.run(
+                    prepareSql + ";" + String.join(";", statements) + (restoreSql.isEmpty() ? "" : ";" + restoreSql),
+                    deadline);
+            restoreSql = "";
+        }
+    }
+
+    private void restore() throws MysqlException {
+        if (!restoreSql.isEmpty()) {
+            long deadline = System.nanoTime() + RESTORE_TIMEOUT_NANOS;
+            try (MysqlConnection session = open(deadline)) {
+                session.run(restoreSql, deadline);
+                restoreSql = "";
+            }
+        }
+    }
+
+    private MysqlConnection open(long deadline) throws MysqlException {
+        MysqlConnection session;
+        try {
+            session = MysqlConnection.connect(
+                    settings.socket(), user(dialect, settings.agent().user()), "");
+        } catch (IOException e) {
+            throw MysqlException.connectionLost(String.valueOf(e.getMessage()));
+        }
+        try {
+            session.login(deadline);
+            session.run(ReconnectingMysqlConnection.INIT_SQL, deadline);
+            return session;
+        } catch (MysqlException e) {
+            session.close();
+            throw e;
+        }
+    }
+}

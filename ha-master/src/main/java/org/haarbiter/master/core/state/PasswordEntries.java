@@ -1,0 +1,122 @@
+package org.haarbiter.master.core.state;
+
+import static org.haarbiter.master.core.state.Entries.details;
+import static org.haarbiter.master.core.state.Entries.event;
+
+import java.util.List;
+import java.util.TreeMap;
+import org.haarbiter.common.model.PasswordTask.Step;
+import org.haarbiter.master.core.enrollment.Enrollments;
+import org.haarbiter.master.core.enrollment.GroupPassword;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The log entries that change a {@link GroupPassword}. They count as entries of no group, so they never delay a decision.
+ */
+public final class PasswordEntries {
+    /** The entries of this file. */
+    sealed interface AtAnyEpoch extends LogEntry.AtAnyEpoch {}
+
+    /**
+     * A group gets a new password. Its generation follows the clock, so that masters with a restored or an empty log do not repeat one.
+     *
+     * @param newerThan the newest generation that is known to have existed; 0 for none. The entry has no effect if the log
+     *     already has a newer one
+     */
+    @LogEntry.Kind("password-created")
+    public record PasswordCreated(String groupName, long newerThan, String actor, String reason, long timestampMillis)
+            implements AtAnyEpoch {
+        @Override
+        public ClusterState applyTo(ClusterState state, long index) {
+            GroupPassword before = state.enrollments().passwords().get(groupName);
+            if (before != null && before.generation() > newerThan) {
+                return state;
+            }
+            long generation = Math.max(newerThan + 1, timestampMillis / 1_000);
+            // Before the adoption no agent repoints a replica, so there is nothing to coordinate.
+            Step step = state.group(groupName) == null ? Step.SWITCH : Step.CREATE;
+            GroupPassword password =
+                    new GroupPassword(generation, step, "", before == null ? new TreeMap<>() : before.progress());
+            return state.withEnrollments(
+                    state.enrollments().withPassword(groupName, password),
+                    event(
+                            index,
+                            this,
+                            0,
+                            "password-created",
+                            actor,
+                            groupName + " has a new replication password: " + reason,
+                            details("generation", Long.toString(generation))));
+        }
+    }
+
+    /** An agent has taken a step. */
+    @LogEntry.Kind("password-confirmed")
+    public record PasswordConfirmed(
+            String groupName, String member, GroupPassword.Progress progress, long timestampMillis)
+            implements AtAnyEpoch {
+        @Override
+        public ClusterState applyTo(ClusterState state, long index) {
+            GroupPassword before = state.enrollments().passwords().get(groupName);
+            return before == null
+                    ? state
+                    : state.withEnrollments(
+                            state.enrollments().withPassword(groupName, before.withProgress(member, progress)));
+        }
+    }
+
+    /** The leader has found that a rotation can continue. That is checked again, because it holds no lock. */
+    @LogEntry.Kind("password-advanced")
+    public record PasswordAdvanced(String groupName, long timestampMillis) implements AtAnyEpoch {
+        @Override
+        public ClusterState applyTo(ClusterState state, long index) {
+            GroupPassword next = advanced(state, groupName);
+            if (next == null) {
+                return state;
+            }
+            Enrollments changed = state.enrollments().withPassword(groupName, next);
+            return next.step() != Step.DROP
+                    ? state.withEnrollments(changed)
+                    : state.withEnrollments(
+                            changed,
+                            event(
+                                    index,
+                                    this,
+                                    0,
+                                    "password-switched",
+                                    "arbiter",
+                                    groupName + " uses its new replication password; the agents drop any older account",
+                                    details("generation", Long.toString(next.generation()))));
+        }
+    }
+
+    /** The group's password with its next step or turn; null if none is due. */
+    public static @Nullable GroupPassword advanced(ClusterState state, String group) {
+        GroupPassword password = state.enrollments().passwords().get(group);
+        return password == null || password.step() == Step.DROP
+                ? null
+                : password.advance(requiredMembers(state, group));
+    }
+
+    /**
+     * The members that a rotation waits for, in name order: the primary and the replicas that are in sync, unless their keys are
+     * revoked. No commit depends on the others, which catch up when they return. Empty unless the group is adopted.
+     */
+    public static List<String> requiredMembers(ClusterState state, String groupName) {
+        Group group = state.group(groupName);
+        if (group == null) {
+            return List.of();
+        }
+        return group.members().values().stream()
+                .filter(member -> member.status() == MembershipStatus.IN_SYNC
+                        || member.name().equals(group.primary()))
+                .map(Member::name)
+                .filter(name -> {
+                    Enrollments.Holder holder = state.enrollments().holder(groupName, name);
+                    return holder == null || !state.enrollments().isRevoked(holder);
+                })
+                .toList();
+    }
+
+    private PasswordEntries() {}
+}
