@@ -293,6 +293,7 @@ final class AgentJoin {
 
     private String settings(AgentLayout layout, ServerSetup setup, String host, AgentEnrollment enrollment) {
         Map<String, Object> server = new LinkedHashMap<>(setup.serverSettings(layout, BACKUP_PORT + portOffset));
+        server.putAll(setup.tlsSettings(host));
         server.put("data-directory", setup.dataDirectory().toString());
         server.put("credentials-file", layout.agentCredentials().toString());
         for (String verb : List.of("stop", "start", "configure")) {

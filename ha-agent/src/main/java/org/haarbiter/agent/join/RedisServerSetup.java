@@ -28,6 +28,7 @@ final class RedisServerSetup implements ServerSetup {
     private final RedisAdminSession session;
     private final ListeningProcess process;
     private final int port;
+    private final @Nullable RedisTlsSetup tls;
     private final String version;
     private final Path configFile;
     private final Path accountFile;
@@ -35,12 +36,13 @@ final class RedisServerSetup implements ServerSetup {
 
     private RedisServerSetup(
             RedisAdminSession session, ListeningProcess process, Path configFile, @Nullable Credentials admin)
-            throws EngineException, IOException {
+            throws EngineException, IOException, JoinException {
         this.session = session;
         this.process = process;
         this.configFile = configFile;
+        this.tls = RedisTlsSetup.selectPort(session, process);
         this.version = session.login(admin);
-        this.port = Integer.parseInt(session.setting("port"));
+        this.port = Integer.parseInt(session.setting(tls == null ? "port" : "tls-port"));
         this.dataDirectory = Path.of(session.setting("dir"));
         String aclFile = session.setting("aclfile");
         this.accountFile =
@@ -50,9 +52,9 @@ final class RedisServerSetup implements ServerSetup {
             throw new EngineException("--server-config must be the file that the server was started with ('" + reported
                     + "'), got " + configFile + ".");
         }
-        if (session.setting("tls-replication").equals("yes")) {
-            throw new EngineException(
-                    "The server replicates over TLS, so its agent needs a client certificate. Set up the agent manually (docs/how-to/prepare-redis.md).");
+        if (session.setting("tls-replication").equals("yes") != (tls != null)) {
+            throw new EngineException("The running server's tls-replication differs from that in " + configFile
+                    + ". Make them the same.");
         }
     }
 
@@ -180,6 +182,11 @@ final class RedisServerSetup implements ServerSetup {
             settings.put("renamed-commands", renamed);
         }
         return settings;
+    }
+
+    @Override
+    public Map<String, Object> tlsSettings(String host) {
+        return tls == null ? Map.of() : Map.of("tls", tls.toSettings(host));
     }
 
     /** Edits the file itself, because {@code CONFIG REWRITE} and {@code ACL SAVE} would persist an operator's temporary changes too. */

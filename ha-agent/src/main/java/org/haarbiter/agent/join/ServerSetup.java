@@ -27,6 +27,11 @@ interface ServerSetup extends AutoCloseable {
     /** The agent's section {@code server}, except for {@code credentials-file}, {@code data-directory} and the commands. */
     Map<String, Object> serverSettings(AgentLayout layout, int backupPort);
 
+    /** The keys of the section {@code server} with which the agent reaches its server at this host over TLS. */
+    default Map<String, Object> tlsSettings(String host) {
+        return Map.of();
+    }
+
     /** Additional lines for the section {@code [Service]} of the agent's unit. */
     default List<String> unitSettings() {
         return List.of();

@@ -6,6 +6,7 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermission;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.util.Collections;
 import java.util.EnumSet;
 import java.util.Set;
 import org.slf4j.Logger;
@@ -46,6 +47,21 @@ public final class OwnerOnlyFile {
      */
     public static String read(Path file) {
         check(file);
+        return SettingsReader.readContent(file);
+    }
+
+    /** As {@link #read}, but the file's group may have access too. */
+    public static String readAllowingGroup(Path file) {
+        try {
+            if (!Collections.disjoint(Files.getPosixFilePermissions(file), OTHERS_PERMISSIONS)) {
+                throw new SettingsException(
+                        file + ": all users have access (must not be so: it contains a secret; run: chmod o= " + file
+                                + ")",
+                        null);
+            }
+        } catch (IOException e) {
+            throw new SettingsException(file + ": cannot read its permissions (" + e + ")", e);
+        }
         return SettingsReader.readContent(file);
     }
 

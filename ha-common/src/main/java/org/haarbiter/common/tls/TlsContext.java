@@ -35,8 +35,11 @@ import java.util.ArrayList;
 import java.util.Base64;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Function;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -80,10 +83,10 @@ public final class TlsContext {
             ByteString ca,
             Set<BigInteger> revokedSerials,
             Set<String> revokedKeys) {
-        static FileContents of(TlsSettings settings) {
+        static FileContents of(TlsSettings settings, Function<Path, String> keyReader) {
             return new FileContents(
                     readBytes(settings.certificate()),
-                    OwnerOnlyFile.read(settings.key()),
+                    keyReader.apply(settings.key()),
                     readBytes(settings.ca()),
                     settings.revokedSerialsFile() == null
                             ? Set.of()
@@ -116,13 +119,15 @@ public final class TlsContext {
     private record TrackedConnection(List<X509Certificate> chain, Channel channel) {}
 
     private final TlsSettings settings;
+    private final Function<Path, String> keyReader;
     private volatile LoadedFiles loaded;
     private volatile String problem = "";
     private final Set<TrackedConnection> connections = ConcurrentHashMap.newKeySet();
 
-    private TlsContext(TlsSettings settings, LoadedFiles loaded) {
+    private TlsContext(TlsSettings settings, Function<Path, String> keyReader) {
         this.settings = settings;
-        this.loaded = loaded;
+        this.keyReader = keyReader;
+        this.loaded = build(settings, FileContents.of(settings, keyReader));
     }
 
     /**
@@ -131,7 +136,12 @@ public final class TlsContext {
      * @throws SettingsException with the file and the expected content
      */
     public static TlsContext load(TlsSettings settings) {
-        return new TlsContext(settings, build(settings, FileContents.of(settings)));
+        return new TlsContext(settings, OwnerOnlyFile::read);
+    }
+
+    /** As {@link #load}, for a key that belongs to a database server, which commonly reads it through a group. */
+    public static TlsContext loadWithSharedKey(TlsSettings settings) {
+        return new TlsContext(settings, OwnerOnlyFile::readAllowingGroup);
     }
 
     /**
@@ -142,7 +152,7 @@ public final class TlsContext {
      */
     public synchronized boolean reload() {
         try {
-            FileContents content = FileContents.of(settings);
+            FileContents content = FileContents.of(settings, keyReader);
             if (content.equals(loaded.content())) {
                 problem = "";
                 closeExpired();
@@ -355,6 +365,22 @@ public final class TlsContext {
         return problems;
     }
 
+    /**
+     * Creates a client context from the texts of files that the caller has read with another user's rights.
+     *
+     * @throws SettingsException with the file and the expected content
+     */
+    public static SSLContext clientContext(TlsSettings settings, Map<Path, String> texts) {
+        Function<Path, String> text = file -> Objects.requireNonNull(texts.get(file));
+        FileContents content = new FileContents(
+                ByteString.copyFromUtf8(text.apply(settings.certificate())),
+                text.apply(settings.key()),
+                ByteString.copyFromUtf8(text.apply(settings.ca())),
+                Set.of(),
+                Set.of());
+        return ((JdkSslContext) build(settings, content).client()).context();
+    }
+
     private static LoadedFiles build(TlsSettings settings, FileContents content) {
         List<X509Certificate> chain = parseCertificates(settings.certificate(), content.certificate());
         List<X509Certificate> caCertificates = parseCertificates(settings.ca(), content.ca());
@@ -433,7 +459,7 @@ public final class TlsContext {
                         }
                     });
             if (clientSettings != null) {
-                FileContents content = FileContents.of(clientSettings);
+                FileContents content = FileContents.of(clientSettings, OwnerOnlyFile::read);
                 List<X509Certificate> chain = parseCertificates(clientSettings.certificate(), content.certificate());
                 PrivateKey key = key(clientSettings.key(), content.key());
                 checkKeyPair(clientSettings, chain.get(0), key);

@@ -6,6 +6,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import javax.net.ssl.SSLContext;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
@@ -16,6 +17,7 @@ import redis.clients.jedis.Connection;
 import redis.clients.jedis.DefaultJedisClientConfig;
 import redis.clients.jedis.DefaultJedisSocketFactory;
 import redis.clients.jedis.HostAndPort;
+import redis.clients.jedis.JedisSocketFactory;
 import redis.clients.jedis.exceptions.JedisConnectionException;
 import redis.clients.jedis.exceptions.JedisDataException;
 
@@ -26,7 +28,8 @@ import redis.clients.jedis.exceptions.JedisDataException;
 public final class RedisAdminSession implements AutoCloseable {
     private static final int TIMEOUT_MILLIS = 10_000;
 
-    private final HostPort address;
+    private HostPort address;
+    private @Nullable SSLContext tls;
     private final RedisConfigFile file;
     private Connection connection;
 
@@ -37,13 +40,40 @@ public final class RedisAdminSession implements AutoCloseable {
     public RedisAdminSession(HostPort address, Path configFile) throws IOException {
         this.address = address;
         this.file = new RedisConfigFile(configFile);
-        this.connection = newConnection(address);
+        this.connection = newConnection(address, null);
     }
 
-    private static Connection newConnection(HostPort address) {
-        return new Connection(new DefaultJedisSocketFactory(
+    /** A directive's value in the configuration file; empty if it is not there. */
+    public String fileSetting(String directive) {
+        return file.value(directive);
+    }
+
+    /**
+     * Selects another port of the server. Call it before the login.
+     *
+     * @param context null for plaintext. The host name is not verified
+     */
+    public void usePort(int port, @Nullable SSLContext context) {
+        address = new HostPort(address.host(), port);
+        tls = context;
+        connection = newConnection(address, tls);
+    }
+
+    private static Connection newConnection(HostPort address, @Nullable SSLContext tls) {
+        JedisSocketFactory plain = new DefaultJedisSocketFactory(
                 new HostAndPort(address.host(), address.port()),
-                DefaultJedisClientConfig.builder().timeoutMillis(TIMEOUT_MILLIS).build()));
+                DefaultJedisClientConfig.builder().timeoutMillis(TIMEOUT_MILLIS).build());
+        return new Connection(
+                tls == null
+                        ? plain
+                        : () -> {
+                            try {
+                                return tls.getSocketFactory()
+                                        .createSocket(plain.createSocket(), address.host(), address.port(), true);
+                            } catch (IOException e) {
+                                throw new JedisConnectionException(e);
+                            }
+                        });
     }
 
     /**
@@ -123,7 +153,7 @@ public final class RedisAdminSession implements AutoCloseable {
         } catch (JedisConnectionException e) {
             throw new EngineException(
                     Problem.withPeriod("Cannot reach Redis at " + address + ": " + e.getMessage())
-                            + " If this is a TLS port, set up the agent manually (docs/how-to/prepare-redis.md).",
+                            + " Its configuration file must have its current port and TLS settings.",
                     e);
         }
     }
@@ -137,7 +167,7 @@ public final class RedisAdminSession implements AutoCloseable {
                 throw e;
             }
             connection.close();
-            connection = newConnection(address);
+            connection = newConnection(address, tls);
             if (!authArguments.isEmpty()) {
                 send("AUTH", authArguments.toArray(String[]::new));
             }

@@ -102,6 +102,11 @@ final class RedisConfigFile {
         return unquote(lastValues.getOrDefault("requirepass", ""));
     }
 
+    /** The last value of a directive with one argument; empty if there is none. */
+    String value(String directive) {
+        return unquote(lastValues.getOrDefault(directive, ""));
+    }
+
     /** The new name of each renamed command; empty for a removed one. */
     Map<String, String> renamedCommands() {
         return renamedCommands;

@@ -40,7 +40,7 @@ final class RedisConnections {
     RedisConnections(RedisSettings settings) {
         this.settings = settings;
         TlsSettings tlsSettings = settings.tls();
-        this.tls = tlsSettings == null ? null : TlsContext.load(tlsSettings);
+        this.tls = tlsSettings == null ? null : TlsContext.loadWithSharedKey(tlsSettings);
         this.remote = false;
         this.remoteTls = null;
     }

@@ -40,6 +40,23 @@ class ProtectRunningRedisGroupIT {
             systemctl start redis-server
             """;
 
+    private static final String NEW_KEY = "-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes";
+
+    /** The server reads its key through its group, as is usual on Debian. */
+    private static final String TLS_FIXTURE = """
+            set -e
+            cd /etc/redis
+            openssl x509 -in /srv/ca.pem -out ca.crt
+            openssl req %s -subj /CN=redis -addext subjectAltName=IP:10.0.1.2$N -keyout redis.key |
+              openssl x509 -req -CA ca.crt -CAkey /srv/ca.pem -copy_extensions copy -days 365 -out redis.crt
+            chgrp redis redis.key
+            chmod 640 redis.key
+            for file in redis.conf sentinel.conf; do
+              sed -i 's/^port /port 0\\ntls-port /' $file
+              printf '\\ntls-%%s\\n' 'replication yes' 'auth-clients yes' "cert-file $PWD/redis.crt" "key-file $PWD/redis.key" "ca-cert-file $PWD/ca.crt" >>$file
+            done
+            """.formatted(NEW_KEY);
+
     @Test
     void underSentinel() throws Exception {
         RootPrivileges.assumeMounts("boot systemd containers");
@@ -58,6 +75,65 @@ class ProtectRunningRedisGroupIT {
             } finally {
                 client.destroyForcibly().waitFor();
             }
+        }
+        WorkDirectories.delete(workDir);
+    }
+
+    /** The tutorial's commands on servers and Sentinels that have only TLS ports, and require client certificates. */
+    @Test
+    void overTls() throws Exception {
+        RootPrivileges.assumeMounts("boot systemd containers");
+        assumeTrue(
+                Files.exists(Path.of("/etc/redis/sentinel.conf")),
+                "needs Debian's redis-sentinel: run scripts/install-servers.sh systemd");
+        Path workDir = WorkDirectories.create("ha-arbiter-tutorial-");
+        System.out.println("logs are kept in " + workDir + " if this fails");
+        String tls = "--tls --cacert /etc/redis/ca.crt --cert /etc/redis/redis.crt --key /etc/redis/redis.key ";
+        try (TutorialHosts hosts = new TutorialHosts(workDir, "protect-redis.md")) {
+            String ca = hosts.host(1).runChecked("openssl req -x509 " + NEW_KEY + " -subj /CN=redis-ca -keyout -");
+            hosts.onAll(n -> {
+                Files.writeString(hosts.host(n).resolve("srv/ca.pem"), ca);
+                hosts.host(n)
+                        .runChecked("N=" + n + " PASSWORD=" + TutorialRedisClientMain.PASSWORD + "\n" + TLS_FIXTURE
+                                + FIXTURE);
+            });
+            hosts.await(1, REDIS + tls + "INFO | grep connected_slaves:2");
+            String monitored = "redis-cli -p 26379 " + tls
+                    + "SENTINEL MASTER cache | xargs | grep 'flags master .*num-slaves 2 num-other-sentinels 2'";
+            hosts.onAll(n -> hosts.host(n).runChecked("systemctl start redis-sentinel"));
+            hosts.onAll(n -> hosts.await(n, monitored));
+            hosts.next("apt install", "y");
+            hosts.skip("hactl inspect");
+            hosts.next("ha-master init", "");
+
+            // The server's user chooses these paths, so root must not read them.
+            hosts.host(1).runChecked("chgrp root /etc/redis/redis.key");
+            assertThat(hosts.host(1)
+                            .run("ha-agent join 10.0.1.23:7501 --token " + hosts.token())
+                            .err())
+                    .contains("redis.key", "Permission denied");
+            hosts.host(1).runChecked("chgrp redis /etc/redis/redis.key");
+
+            hosts.next("ha-agent join", "");
+            hosts.next("hactl adopt", "cache");
+            hosts.await(3, PRIMARY_AT_MASTER + " | xargs | grep '10.0.1.21 6379'");
+            hosts.await(1, REDIS + tls + "SET before 1 | grep OK");
+            for (int n : List.of(2, 3)) {
+                hosts.await(n, REDIS + tls + "GET before | grep -x 1");
+            }
+            String problems = hosts.host(3).run("hactl check").combined();
+            System.out.println(problems);
+            assertThat(problems)
+                    .doesNotContain("SOURCE_NOT_VERIFIED", "CONNECTION_NOT_SECURE", "REDIS_SENTINEL_ATTACHED");
+
+            hosts.host(1).runChecked("systemctl kill --signal=KILL redis-server");
+            hosts.await(3, REDIS + tls + "-h $(" + PRIMARY_AT_MASTER + " | grep '10.0.1.2[23]') SET after 2 | grep OK");
+            hosts.await(1, REDIS + tls + "MGET before after | xargs | grep -x '1 2'");
+            hosts.await(1, "curl -sf 10.0.1.21:9201/replica");
+
+            hosts.next("hactl release", "cache");
+            hosts.onAll(n -> hosts.await(n, monitored));
+            hosts.onAll(n -> hosts.host(n).runChecked("ha-agent leave"));
         }
         WorkDirectories.delete(workDir);
     }

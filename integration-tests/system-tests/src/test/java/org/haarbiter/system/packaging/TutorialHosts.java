@@ -144,6 +144,11 @@ final class TutorialHosts implements AutoCloseable {
         return output.toString();
     }
 
+    /** Omits the tutorial's next command, which must begin with the prefix. */
+    void skip(String prefix) {
+        assertThat(blocks.get(executed++).lines().toList().get(1)).startsWith(prefix);
+    }
+
     /** Checks that every command of the tutorial was run, and that it has at most six distinct ones. */
     void assertCompleted() {
         assertThat(blocks).hasSize(executed);
