@@ -464,7 +464,7 @@ public final class AgentCore {
         fencing.setLastRenewalBound(nanos);
     }
 
-    /** Records that a source's host name has moved to another address. A replica of that source then reconnects. */
+    /** Makes a replica of this source reconnect, because the source's host name has moved or the TLS options have changed. */
     public void onSourceMoved(HostPort source) {
         reconciler.onSourceMoved(source);
     }

@@ -194,7 +194,7 @@ public final class AgentNode implements AutoCloseable {
         if (storedStamp.epoch() > 0) {
             engine.markAdopted();
         }
-        this.preparation = new PreparationRunner(engine::preparer, stateDirectory, Ticker.SYSTEM);
+        this.preparation = new PreparationRunner(engine::preparer, this::onSourceMoved, stateDirectory, Ticker.SYSTEM);
         this.leaseHandover = new LeaseHandoverFile(stateDirectory);
         this.completenessFile = new CompletenessFile(stateDirectory);
         long handedOverNanos = leaseHandover.consume(TimeUnit.MILLISECONDS.toNanos(timing.leaseMillis()));
@@ -228,7 +228,12 @@ public final class AgentNode implements AutoCloseable {
         LinkSettings linkSettings = LinkSettings.of(timing);
         MasterListener listener = new MasterListener();
         TlsDirectory tlsDirectory = tls == null ? null : tls.directory();
-        this.renewer = tls == null || tlsDirectory == null ? null : new CertificateRenewer(tls, tlsDirectory);
+        this.renewer = tls == null || tlsDirectory == null
+                ? null
+                : new CertificateRenewer(
+                        tls,
+                        tlsDirectory,
+                        engine.needsServerCertificate() ? identity.address().host() : null);
         Function<HostPort, LinkClient> newLink = address -> new LinkClient(
                 address,
                 "master",

@@ -10,9 +10,11 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.ServerPreparer;
@@ -52,6 +54,7 @@ final class PreparationRunner implements AutoCloseable {
     private record Result(PreparationTask task, String instance, PreparationStatus status) {}
 
     private final Supplier<@Nullable ServerPreparer> preparers;
+    private final Consumer<HostPort> reconnect;
     /** Exists during a restart. An agent that finds its server stopped gets no goal, so it must know that it has to start it. */
     private final Path restartFile;
 
@@ -74,7 +77,13 @@ final class PreparationRunner implements AutoCloseable {
     private @Nullable PreparationTask failedRestart;
     private String lastError = "";
 
-    PreparationRunner(Supplier<@Nullable ServerPreparer> preparers, Path stateDirectory, Ticker ticker) {
+    /** The consumer makes a replica of a source reconnect. It is called on the runner's thread. */
+    PreparationRunner(
+            Supplier<@Nullable ServerPreparer> preparers,
+            Consumer<HostPort> reconnect,
+            Path stateDirectory,
+            Ticker ticker) {
+        this.reconnect = reconnect;
         this.preparers = preparers;
         this.restartFile = stateDirectory.resolve("restart-in-progress");
         this.ticker = ticker;
@@ -95,7 +104,7 @@ final class PreparationRunner implements AutoCloseable {
             result = null;
         } else if (!busy && (!task.equals(submitted) || ticker.nanos() - dueNanos >= 0)) {
             submitted = task;
-            submit(() -> run(task, goal.role(), report));
+            submit(() -> run(task, goal, report));
         }
     }
 
@@ -119,7 +128,7 @@ final class PreparationRunner implements AutoCloseable {
         });
     }
 
-    private void run(PreparationTask task, TargetRole role, MemberReport report) {
+    private void run(PreparationTask task, Goal goal, MemberReport report) {
         ServerPreparer preparer = preparers.get();
         List<ServerChange> changes = List.of();
         List<String> replicas = List.of();
@@ -127,17 +136,19 @@ final class PreparationRunner implements AutoCloseable {
         String error = "";
         try {
             if (preparer != null) {
+                preparer.setOtherServers(goal.otherMembers().values());
                 if (!task.equals(completed)) {
-                    execute(preparer, task, role, report);
+                    execute(preparer, task, goal, report);
                     completed = task;
                 }
                 planned = instance;
                 changes = preparer.plan(task.purpose(), PLAN_TIMEOUT);
                 boolean listsReplicas = task.purpose() == Purpose.ADOPTION
                         ? task.id() == 0
-                        : role == TargetRole.OBSERVE && isPrimary(report);
+                        : goal.role() == TargetRole.OBSERVE && isPrimary(report);
                 replicas = listsReplicas ? preparer.connectedReplicas(PLAN_TIMEOUT) : List.of();
                 if (task.action() == Action.APPLY_ONLINE
+                        && task.stage() != ServerChange.VERIFICATION_STAGE
                         && changes.stream()
                                 .anyMatch(
                                         change -> change.method() == Method.ONLINE && change.stage() <= task.stage())) {
@@ -163,16 +174,25 @@ final class PreparationRunner implements AutoCloseable {
         dueNanos = ticker.nanos() + (error.isEmpty() ? REFRESH_NANOS : RETRY_NANOS);
     }
 
-    private void execute(ServerPreparer preparer, PreparationTask task, TargetRole role, MemberReport report)
+    private void execute(ServerPreparer preparer, PreparationTask task, Goal goal, MemberReport report)
             throws EngineException, IOException {
         if (task.action() != Action.PLAN && lastError.isEmpty()) {
             LOG.info("starting {}", describe(task));
         }
         switch (task.action()) {
             case PLAN -> {}
-            case APPLY_ONLINE -> preparer.applyOnline(task.purpose(), task.stage(), CHANGE_TIMEOUT);
+            case APPLY_ONLINE -> {
+                if (task.stage() == ServerChange.VERIFICATION_STAGE) {
+                    preparer.changeVerification(
+                            task.purpose(),
+                            () -> Optional.ofNullable(goal.source()).ifPresent(reconnect),
+                            CHANGE_TIMEOUT);
+                } else {
+                    preparer.applyOnline(task.purpose(), task.stage(), CHANGE_TIMEOUT);
+                }
+            }
             case CONFIGURE -> preparer.configure(task.purpose(), CHANGE_TIMEOUT);
-            case RESTART -> restart(preparer, task, role, report);
+            case RESTART -> restart(preparer, task, goal.role(), report);
             case FINISH -> preparer.finishRelease();
         }
     }

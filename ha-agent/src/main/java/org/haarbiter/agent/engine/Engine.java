@@ -71,6 +71,11 @@ public interface Engine extends AutoCloseable {
      */
     default void markReleased() {}
 
+    /** True if the agent must obtain a certificate for the server from the masters. Does not block. */
+    default boolean needsServerCertificate() {
+        return false;
+    }
+
     /** Changes and restores the server's settings; null if the engine has none to change. Thread-safe; does not block. */
     default @Nullable ServerPreparer preparer() {
         return null;

@@ -7,7 +7,7 @@ import org.haarbiter.common.model.HostPort;
  *
  * @param source the server to replicate from
  * @param sendsAcks true if the replica must acknowledge what it receives
- * @param reconnect true if an existing connection must be replaced, because the source's host name has moved to another address
+ * @param reconnect true if an existing connection must be replaced, because the source's host name has moved or the TLS options have changed
  */
 public record FollowRequest(HostPort source, boolean sendsAcks, boolean reconnect) {
     /** A request that keeps an existing connection to the source. */

@@ -1,7 +1,9 @@
 package org.haarbiter.agent.engine;
 
 import java.time.Duration;
+import java.util.Collection;
 import java.util.List;
+import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.ServerChange;
 import org.haarbiter.common.model.ServerChange.Purpose;
 
@@ -27,6 +29,16 @@ public interface ServerPreparer {
      * the server keeps the role that it has.
      */
     void applyOnline(Purpose purpose, int stage, Duration timeout) throws EngineException;
+
+    /** Tells the preparer the addresses of the group's other servers, before each task. */
+    default void setOtherServers(Collection<HostPort> servers) {}
+
+    /**
+     * Applies the change of {@link ServerChange#VERIFICATION_STAGE}.
+     *
+     * @param reconnect makes the agent call {@link Engine#follow} again if the server is a replica; does not block
+     */
+    default void changeVerification(Purpose purpose, Runnable reconnect, Duration timeout) throws EngineException {}
 
     /** Installs the configuration with which the server starts fenced, or removes it for a release. */
     void configure(Purpose purpose, Duration timeout) throws EngineException;

@@ -10,6 +10,7 @@ import java.util.Objects;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.haarbiter.agent.engine.disk.DurableFiles;
+import org.haarbiter.agent.engine.mysql.prepare.SqlSecurityPlan;
 import org.haarbiter.common.join.JoinException;
 import org.jspecify.annotations.Nullable;
 
@@ -57,7 +58,7 @@ record SqlConfigInstaller(
     @Override
     public void install(List<String> lines) throws IOException, JoinException {
         for (String line : lines) {
-            if (!ALLOWED.matcher(line).matches()) {
+            if (!ALLOWED.matcher(line).matches() && !SqlSecurityPlan.POSSIBLE_LINES.contains(line)) {
                 throw new JoinException("'" + line + "' is not a setting that the agent may install.");
             }
         }

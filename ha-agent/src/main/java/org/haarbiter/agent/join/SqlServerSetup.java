@@ -195,6 +195,7 @@ final class SqlServerSetup implements ServerSetup {
                 "replication-credentials-file", layout.replicationCredentials().toString());
         settings.put("tools-directory", toolsDirectory().toString());
         settings.put("manage-events", true);
+        settings.put("replication-tls", "automatic");
         if (dialect == SqlDialect.MARIADB) {
             settings.put("backup-port", backupPort);
         }

@@ -1,6 +1,7 @@
 package org.haarbiter.common.join;
 
 import java.io.IOException;
+import java.security.GeneralSecurityException;
 import java.security.cert.X509Certificate;
 import java.time.Duration;
 import java.time.Instant;
@@ -31,10 +32,11 @@ public final class CertificateRenewer implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(CertificateRenewer.class);
     private static final int CHECK_SECONDS = 10;
     /** A CA that is about to expire issues certificates that are due at once. */
-    private static final Duration MIN_INTERVAL = Duration.ofHours(1);
+    static final Duration MIN_INTERVAL = Duration.ofHours(1);
 
     private final TlsContext tls;
     private final TlsDirectory files;
+    private final @Nullable DatabaseCertificateRenewer database;
     private final ScheduledExecutorService scheduler =
             Executors.newSingleThreadScheduledExecutor(DaemonThreads.factory("certificate-renewer"));
     private final AtomicBoolean checkQueued = new AtomicBoolean();
@@ -45,8 +47,13 @@ public final class CertificateRenewer implements AutoCloseable {
     private Instant renewedAt = Instant.EPOCH;
     private long renewedAtVersion;
 
-    /** Reads the stored roster; nothing runs before {@link #start}. */
-    public CertificateRenewer(TlsContext tls, TlsDirectory files) {
+    /**
+     * Reads the stored roster; nothing runs before {@link #start}.
+     *
+     * @param databaseHost the host of the agent's database server if that needs a certificate too; otherwise null
+     */
+    public CertificateRenewer(TlsContext tls, TlsDirectory files, @Nullable String databaseHost) {
+        this.database = databaseHost == null ? null : new DatabaseCertificateRenewer(tls, files, databaseHost);
         this.tls = tls;
         this.files = files;
         this.roster = files.roster();
@@ -107,8 +114,11 @@ public final class CertificateRenewer implements AutoCloseable {
                 renewedAt = now;
                 renewedAtVersion = current.version();
             }
+            if (database != null) {
+                database.check(current, chain.get(0), now);
+            }
             problem = null;
-        } catch (JoinException | IOException | RuntimeException e) {
+        } catch (JoinException | IOException | GeneralSecurityException | RuntimeException e) {
             Problem failure = Problem.warning(
                     ProblemCode.TLS_RENEWAL_FAILED,
                     "The agent cannot update its TLS files: " + (e instanceof JoinException ? e.getMessage() : e)

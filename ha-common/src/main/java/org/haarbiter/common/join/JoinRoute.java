@@ -14,6 +14,8 @@ public enum JoinRoute {
     ENROLL_MASTER,
     /** Reissues the agent certificate that the client presents. */
     RENEW_AGENT,
+    /** Returns the CA and the CRL of the calling agent's database servers, and a certificate for the request's RSA key if it has one. */
+    CERTIFY_DATABASE,
     /** Reissues the intermediate CA of the calling master. Only the master with the root key does this. */
     RENEW_INTERMEDIATE,
     /** Records the addresses and the CA of the calling master, and makes it a voter if it is joining. */

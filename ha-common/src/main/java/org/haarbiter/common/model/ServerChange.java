@@ -14,6 +14,13 @@ package org.haarbiter.common.model;
  */
 public record ServerChange(String setting, String current, String desired, Method method, int stage, String reason) {
 
+    /**
+     * The stage of the online change that makes replicas verify their sources, or ends that. Invariant: a member verifies only while
+     * every server has its certificate. So the stage follows the last restart of an adoption, and precedes the first of a release.
+     * Members apply it one at a time, while the group is managed, and it includes no other stage.
+     */
+    public static final int VERIFICATION_STAGE = 100;
+
     /** How a change takes effect. */
     public enum Method {
         /** By a statement or command, while the server runs. */

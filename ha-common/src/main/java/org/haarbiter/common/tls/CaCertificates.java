@@ -9,6 +9,7 @@ import java.security.KeyStore;
 import java.security.cert.Certificate;
 import java.security.cert.CertificateException;
 import java.security.cert.CertificateFactory;
+import java.security.cert.X509CRL;
 import java.security.cert.X509Certificate;
 import java.time.Instant;
 import java.util.Collection;
@@ -66,6 +67,20 @@ public final class CaCertificates {
                     : null;
         }
         return null;
+    }
+
+    /** A server's own certificate, which is the first in its PEM file. The key may follow it. */
+    public static X509Certificate leaf(Path file) throws IOException, GeneralSecurityException {
+        try (InputStream in = Files.newInputStream(file)) {
+            return (X509Certificate) CertificateFactory.getInstance("X.509").generateCertificate(in);
+        }
+    }
+
+    /** Reads a certificate revocation list from a PEM file. Its signature is not verified. */
+    public static X509CRL revocationList(Path file) throws IOException, GeneralSecurityException {
+        try (InputStream in = Files.newInputStream(file)) {
+            return (X509CRL) CertificateFactory.getInstance("X.509").generateCRL(in);
+        }
     }
 
     private static Collection<? extends Certificate> read(Path file) throws IOException, GeneralSecurityException {

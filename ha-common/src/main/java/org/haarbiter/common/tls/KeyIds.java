@@ -35,6 +35,11 @@ public final class KeyIds {
         return new BigInteger(of(key), 16).shiftLeft(RANDOM_BITS).or(new BigInteger(RANDOM_BITS, new SecureRandom()));
     }
 
+    /** The serial number of every certificate of the database server whose agent has this key ID. */
+    public static BigInteger databaseSerial(String agentKeyId) {
+        return new BigInteger(agentKeyId, 16);
+    }
+
     /** The key ID in a serial number. It matches no key if another CA has chosen the number. */
     public static String inSerial(BigInteger serial) {
         String digits = serial.shiftRight(RANDOM_BITS).toString(16);

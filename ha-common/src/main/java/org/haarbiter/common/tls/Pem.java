@@ -68,7 +68,8 @@ public final class Pem {
         return KeyFactory.getInstance("EC").generatePublic(new X509EncodedKeySpec(encoded));
     }
 
-    private static String block(String label, byte[] content) {
+    /** Encodes any DER structure under this label. */
+    public static String block(String label, byte[] content) {
         return "-----BEGIN " + label + "-----\n"
                 + Base64.getMimeEncoder(64, new byte[] {'\n'}).encodeToString(content) + "\n-----END " + label
                 + "-----\n";

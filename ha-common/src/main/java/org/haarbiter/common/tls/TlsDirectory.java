@@ -58,6 +58,21 @@ public record TlsDirectory(Path path) {
         return path.resolve("hactl.key");
     }
 
+    /** On a SQL member: its database server's certificate, followed by the issuer and the key. */
+    public Path databaseCertificate() {
+        return path.resolve("database.pem");
+    }
+
+    /** On a SQL member: the CA of its group's database servers. */
+    public Path databaseCa() {
+        return path.resolve("database-ca.pem");
+    }
+
+    /** On a SQL member: the CRL of {@link #databaseCa}. */
+    public Path databaseCrl() {
+        return path.resolve("database-crl.pem");
+    }
+
     /** The settings that use these files, with the default identity rules; see {@link TlsSettings#readForArbiter}. */
     public TlsSettings settings(@Nullable String cluster, @Nullable Path revokedSerialsFile) {
         return new TlsSettings(

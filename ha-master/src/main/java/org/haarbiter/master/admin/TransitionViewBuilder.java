@@ -142,6 +142,9 @@ final class TransitionViewBuilder {
             steps.add("Restart " + primary + ", which then becomes a replica.");
             notices.add(switchoverNotice(members));
         }
+        if (!(restartPrimary && noSwitchover)) {
+            addStep(steps, "Turn on the verification of sources, one at a time: ", members.needingVerification());
+        }
     }
 
     private static void describeRelease(
@@ -155,6 +158,7 @@ final class TransitionViewBuilder {
         String target = managed && !noSwitchover ? members.primaryAfterRelease() : primary;
         SortedSet<String> restarts = members.needing(Method.RESTART);
         boolean restartTarget = restarts.remove(target) && managed && !noSwitchover;
+        addStep(steps, "Turn off the verification of sources, one at a time: ", members.needingVerification());
         if (restartTarget) {
             steps.add((target.equals(primary) ? "Switch over to the best replica, and restart " : "Restart ") + target
                     + ".");

@@ -5,14 +5,19 @@ import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.nio.file.Files;
 import java.security.GeneralSecurityException;
+import java.security.KeyFactory;
 import java.security.MessageDigest;
 import java.security.PublicKey;
 import java.security.cert.X509Certificate;
+import java.security.spec.X509EncodedKeySpec;
+import java.util.Collections;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.SortedMap;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -58,6 +63,7 @@ import org.snakeyaml.engine.v2.common.FlowStyle;
 public final class EnrollmentService {
     private static final int COMMIT_TIMEOUT_SECONDS = 20;
     private static final int MAX_KEY_BYTES = 200;
+    private static final int MAX_RSA_KEY_BYTES = 600;
 
     private final CertificateAuthority ca;
     private final TlsContext tls;
@@ -196,6 +202,35 @@ public final class EnrollmentService {
         List<X509Certificate> chain = ca.issueAgent(group, member, hosts, presented.getPublicKey());
         record(holder(group, member, chain, hosts, null), "", source);
         return issued(chain);
+    }
+
+    /** The server gets the hosts of its agent's certificate, and is revoked with that certificate. */
+    JoinResponse.Builder certifyDatabase(String group, X509Certificate agent, JoinRequest request)
+            throws JoinRejectedException, IOException, GeneralSecurityException {
+        DatabaseCertificateAuthority databaseCa = new DatabaseCertificateAuthority(ca, group);
+        Enrollments known = state();
+        Set<String> revoked = new TreeSet<>(known.roster().revokedKeys());
+        known.holdersOf(group).stream()
+                .filter(holder ->
+                        !Collections.disjoint(holder.keyIds(), known.roster().revokedKeys()))
+                .forEach(holder -> revoked.add(holder.keyId()));
+        JoinResponse.Builder response = JoinResponse.newBuilder()
+                .setCa(Pem.encode(List.of(databaseCa.certificate())))
+                .setCrl(databaseCa.revocationList(revoked));
+        if (request.getPublicKey().isEmpty()) {
+            return response;
+        }
+        require(
+                request.getPublicKey().size() <= MAX_RSA_KEY_BYTES,
+                400,
+                "the public key is too long (must be an RSA key of at most 4096 bits)");
+        PublicKey key = KeyFactory.getInstance("RSA")
+                .generatePublic(new X509EncodedKeySpec(request.getPublicKey().toByteArray()));
+        CertificateNames names = CertificateNames.of(agent);
+        List<String> hosts = Stream.concat(names.addresses().stream(), names.names().stream())
+                .filter(Enrollments.HOST.asMatchPredicate())
+                .toList();
+        return response.setChain(Pem.encode(List.of(databaseCa.issue(KeyIds.of(agent.getPublicKey()), hosts, key))));
     }
 
     JoinResponse.Builder register(

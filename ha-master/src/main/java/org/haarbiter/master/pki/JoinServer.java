@@ -180,6 +180,13 @@ public final class JoinServer implements AutoCloseable {
                 yield throttled(
                         http, agent.group(1), () -> service.renewAgent(agent.group(1), agent.group(2), leaf, source));
             }
+            case CERTIFY_DATABASE -> {
+                X509Certificate leaf =
+                        peerChain(http, tls.rules().anyClusterAgent()).get(0);
+                String group = identity(leaf).group(1);
+                requireLeader();
+                yield throttled(http, group, () -> service.certifyDatabase(group, leaf, request));
+            }
             case RENEW_INTERMEDIATE -> {
                 List<X509Certificate> chain = peerChain(http, tls.anyMaster());
                 X509Certificate intermediate = chain.get(1);

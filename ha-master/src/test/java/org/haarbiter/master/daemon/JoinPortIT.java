@@ -14,7 +14,11 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.security.cert.CertificateException;
+import java.security.cert.X509CRL;
 import java.security.cert.X509Certificate;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HexFormat;
@@ -28,6 +32,7 @@ import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.http.HttpListener;
 import org.haarbiter.common.join.AgentEnrollment;
 import org.haarbiter.common.join.CertificateRenewer;
+import org.haarbiter.common.join.DatabaseCertificateRenewer;
 import org.haarbiter.common.join.JoinClient;
 import org.haarbiter.common.join.JoinException;
 import org.haarbiter.common.join.JoinProof;
@@ -40,6 +45,7 @@ import org.haarbiter.common.model.Roster;
 import org.haarbiter.common.polling.Eventually;
 import org.haarbiter.common.protocol.FormatVersion;
 import org.haarbiter.common.protocol.JoinRequest;
+import org.haarbiter.common.tls.CaCertificates;
 import org.haarbiter.common.tls.CertificateNames;
 import org.haarbiter.common.tls.IdentityRules;
 import org.haarbiter.common.tls.Pem;
@@ -247,7 +253,7 @@ class JoinPortIT {
         enroll(token, "a", "a");
         X509Certificate aged = age("a");
         TlsContext tls = tls("a");
-        try (CertificateRenewer renewer = new CertificateRenewer(tls, files("a"))) {
+        try (CertificateRenewer renewer = new CertificateRenewer(tls, files("a"), null)) {
             renewer.start();
             Eventually.await("a renewal", TIMEOUT)
                     .until(() -> tls.expiresAt().isAfter(aged.getNotAfter().toInstant()));
@@ -264,7 +270,7 @@ class JoinPortIT {
 
         master.execute(new AdminCommand.RevokeCertificate(group, "a", false, "alice", "stolen"));
         age("a");
-        try (CertificateRenewer renewer = new CertificateRenewer(tls, files("a"))) {
+        try (CertificateRenewer renewer = new CertificateRenewer(tls, files("a"), null)) {
             renewer.start();
             Eventually.await("a reported failure", TIMEOUT).until(() -> renewer.problem() != null);
             assertThat(renewer.problem()).asString().contains("revoked");
@@ -275,6 +281,66 @@ class JoinPortIT {
         // Masters that were restored from an older backup do not know of the revocation.
         files("replacement").update(Roster.parse("version," + Long.MAX_VALUE));
         assertThat(tls("replacement").validationError(renewed)).contains("was revoked");
+    }
+
+    @Test
+    void databaseCertificateIsTrustedOnlyByTheReplicasOfItsGroup() throws Exception {
+        enroll(token, "a", "a");
+        enroll(token, "b", "b");
+        enroll(master.token(group + "x"), "a", "other");
+        X509Certificate server = certifyDatabase("a");
+        certifyDatabase("b");
+        certifyDatabase("other");
+        X509Certificate[] chain = {server};
+
+        CaCertificates.trustManager(files("b").databaseCa()).checkServerTrusted(chain, "ECDHE_RSA");
+        assertThat(CertificateNames.of(server).addresses()).containsExactly(host);
+        assertThatThrownBy(() ->
+                        CaCertificates.trustManager(files("b").databaseCa()).checkClientTrusted(chain, "RSA"))
+                .hasMessageContaining("client authentication");
+        assertThatThrownBy(() ->
+                        CaCertificates.trustManager(files("other").databaseCa()).checkServerTrusted(chain, "ECDHE_RSA"))
+                .isInstanceOf(CertificateException.class);
+        // Masters, agents, hactl and browsers trust only the arbiter's root, whatever issuer the server adds.
+        for (Path issuer : List.of(files("a").databaseCa(), master.ca.intermediateFile())) {
+            assertThat(tls("b").validationError(
+                                    List.of(server, Pem.readCertificates(issuer).get(0))))
+                    .isNotNull();
+        }
+        assertThat(send(anonymous(), JoinRoute.CERTIFY_DATABASE, JoinRequest.newBuilder())
+                        .status())
+                .isEqualTo(403);
+    }
+
+    @Test
+    void databaseCertificateIsRenewedAndIsRevokedWithItsAgent() throws Exception {
+        enroll(token, "a", "a");
+        enroll(token, "b", "b");
+        X509Certificate first = certifyDatabase("a");
+        X509Certificate kept = certifyDatabase("b");
+        DatabaseCertificateRenewer renewer = new DatabaseCertificateRenewer(tls("a"), files("a"), host);
+        X509Certificate agent = Pem.readCertificates(files("a").certificate()).get(0);
+        renewer.check(files("a").roster(), agent, Instant.now().plus(Duration.ofDays(100)));
+        assertThat(CaCertificates.leaf(files("a").databaseCertificate())).isEqualTo(first);
+        renewer.check(files("a").roster(), agent, Instant.now().plus(Duration.ofDays(125)));
+        X509Certificate renewed = CaCertificates.leaf(files("a").databaseCertificate());
+        assertThat(renewed.getPublicKey()).isNotEqualTo(first.getPublicKey());
+
+        master.execute(new AdminCommand.RevokeCertificate(group, "a", false, "alice", "stolen"));
+        files("b").update(master.node.loop().state().enrollments().roster());
+        assertThat(certifyDatabase("b")).isEqualTo(kept);
+        X509CRL crl = CaCertificates.revocationList(files("b").databaseCrl());
+        crl.verify(Pem.readCertificates(files("b").databaseCa()).get(0).getPublicKey());
+        assertThat(List.of(first, renewed, kept)).filteredOn(crl::isRevoked).containsExactly(first, renewed);
+        Files.delete(files("a").databaseCertificate());
+        assertThatThrownBy(() -> certifyDatabase("a")).isInstanceOf(JoinException.class);
+    }
+
+    private X509Certificate certifyDatabase(String folder) throws Exception {
+        TlsDirectory files = files(folder);
+        new DatabaseCertificateRenewer(tls(folder), files, host)
+                .check(files.roster(), Pem.readCertificates(files.certificate()).get(0), Instant.now());
+        return CaCertificates.leaf(files.databaseCertificate());
     }
 
     @Test

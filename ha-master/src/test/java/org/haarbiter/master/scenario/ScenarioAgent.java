@@ -336,7 +336,7 @@ final class ScenarioAgent {
                 setConnectivityFailures(value, ConnectivityFailure.rejected("the account can't log in there"));
             case "changes" ->
                 changes = Stream.of(value.split(",", -1))
-                        .map(change -> change.matches("[1-9]")
+                        .map(change -> change.matches("[0-9]+")
                                 ? new ServerChange(
                                         "online_" + change, "OFF", "ON", Method.ONLINE, Integer.parseInt(change), "")
                                 : new ServerChange(
@@ -362,7 +362,11 @@ final class ScenarioAgent {
         if (task != null && !task.equals(finishedTask) && taskError.isEmpty()) {
             changes = changes.stream()
                     .filter(change -> switch (task.action()) {
-                        case APPLY_ONLINE -> change.method() != Method.ONLINE || change.stage() > task.stage();
+                        case APPLY_ONLINE ->
+                            change.method() != Method.ONLINE
+                                    || (task.stage() == ServerChange.VERIFICATION_STAGE
+                                            ? change.stage() != task.stage()
+                                            : change.stage() > task.stage());
                         case CONFIGURE -> change.method() != Method.CONFIG_FILE;
                         case RESTART -> change.method() != Method.RESTART;
                         case PLAN, FINISH -> true;

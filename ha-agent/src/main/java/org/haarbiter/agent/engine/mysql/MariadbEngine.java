@@ -970,8 +970,14 @@ public final class MariadbEngine extends SqlEngine {
                 repoint(request.source(), status, results.get(1), semiSyncSql, operation, deadline);
             } else {
                 // A manually configured channel usually reconnects only once a minute.
-                boolean retriesEverySecond = channel.isEmpty() || channel.number(0, "Connect_Retry", 1) == 1;
-                configureSource(request, status, retriesEverySecond, results.get(1), semiSyncSql, operation, deadline);
+                boolean hasOptions = channel.isEmpty()
+                        || (channel.number(0, "Connect_Retry", 1) == 1
+                                && local.channelTls()
+                                        .isAppliedTo(
+                                                channel.text(0, "Master_SSL_Verify_Server_Cert")
+                                                        .equals("Yes"),
+                                                channel.text(0, "Master_SSL_CA_File")));
+                configureSource(request, status, hasOptions, results.get(1), semiSyncSql, operation, deadline);
             }
         } catch (EngineException e) {
             if (!(e.getCause() instanceof MysqlException cause) || cause.code() != MASTER_INFO_ERROR) {
@@ -1065,17 +1071,14 @@ public final class MariadbEngine extends SqlEngine {
     private void configureSource(
             FollowRequest request,
             ReplicaStatus status,
-            boolean retriesEverySecond,
+            boolean hasOptions,
             QueryResult positions,
             String semiSyncSql,
             String operation,
             long deadline)
             throws EngineException {
         boolean sameSource = request.source().equals(status.source());
-        if (sameSource
-                && !retriesEverySecond
-                && status.applierRunning()
-                && !MariadbDelay.isDelayed(commands, deadline)) {
+        if (sameSource && !hasOptions && status.applierRunning() && !MariadbDelay.isDelayed(commands, deadline)) {
             long halfTimeoutNanos = (deadline - System.nanoTime()) / 2;
             // Prevent a second attempt from discarding the relay log: no other server may have its transactions.
             stuckAt = "";
@@ -1085,8 +1088,8 @@ public final class MariadbEngine extends SqlEngine {
                 if (e.getCause() != null) {
                     throw e;
                 }
-                // Keeping the received transactions matters more than the retry interval.
-                LOG.warn("{}: cannot shorten the reconnect interval: {}", operation, e.getMessage());
+                // Keeping the received transactions matters more than the options.
+                LOG.warn("{}: cannot change the channel's options: {}", operation, e.getMessage());
                 commands.run(operation, semiSyncSql + "START SLAVE", deadline);
             }
         } else if (sameSource) {
@@ -1172,7 +1175,7 @@ public final class MariadbEngine extends SqlEngine {
                         + ", MASTER_USER="
                         + SqlLiterals.quote(settings().replication().user()) + ", MASTER_PASSWORD="
                         + SqlLiterals.quote(settings().replication().password())
-                        + settings().replicationTls().sourceOptions("MASTER")
+                        + local.channelTls().sourceOptions("MASTER")
                         + (newChannel ? settings().replicationTls().newChannelOptions("MASTER") : "")
                         + ", MASTER_CONNECT_RETRY=1, MASTER_HEARTBEAT_PERIOD=0.2, MASTER_USE_GTID=slave_pos"
                         + (hasLocalWrites ? ", MASTER_DEMOTE_TO_SLAVE=1" : "") + "; START SLAVE",

@@ -87,7 +87,8 @@ public final class MysqlEngine extends SqlEngine {
 
     private static final long MIN_RETRIES = 1_000;
 
-    private static final String RETRY_SETTINGS_SQL = "SELECT CONNECTION_RETRY_INTERVAL, CONNECTION_RETRY_COUNT FROM"
+    private static final String CHANNEL_OPTIONS_SQL = "SELECT CONNECTION_RETRY_INTERVAL, CONNECTION_RETRY_COUNT,"
+            + " SSL_VERIFY_SERVER_CERTIFICATE, SSL_CA_FILE FROM"
             + " performance_schema.replication_connection_configuration WHERE CHANNEL_NAME=''";
     private static final String ALLOW_READS = "SET GLOBAL offline_mode=0";
 
@@ -715,7 +716,7 @@ public final class MysqlEngine extends SqlEngine {
         String semiSyncSql = plugins.replicaLoaded() && status.semiSync().replicaEnabled() != request.sendsAcks()
                 ? plugins.translate("SET GLOBAL rpl_semi_sync_replica_enabled=") + (request.sendsAcks() ? 1 : 0) + ";"
                 : "";
-        boolean configured = request.source().equals(status.source()) && retriesEverySecond(operation, deadline);
+        boolean configured = request.source().equals(status.source()) && hasOptions(operation, deadline);
         if ((request.reconnect() && configured)
                 || (status.receiver() == ReplicaStatus.ReceiverState.CONNECTING
                         && !(configured && semiSyncSql.isEmpty()))) {
@@ -748,13 +749,17 @@ public final class MysqlEngine extends SqlEngine {
         }
     }
 
-    /** True if the channel retries its source every second. A manually configured channel usually does not. */
-    private boolean retriesEverySecond(String operation, long deadline) throws EngineException {
+    /** True if the channel has its TLS options, and retries its source every second. A manually configured channel usually does not. */
+    private boolean hasOptions(String operation, long deadline) throws EngineException {
         QueryResult channel =
-                commands.run(operation, RETRY_SETTINGS_SQL, deadline).get(0);
+                commands.run(operation, CHANNEL_OPTIONS_SQL, deadline).get(0);
         return !channel.isEmpty()
                 && channel.number(0, "CONNECTION_RETRY_INTERVAL", 0) == 1
-                && channel.number(0, "CONNECTION_RETRY_COUNT", 0) >= MIN_RETRIES;
+                && channel.number(0, "CONNECTION_RETRY_COUNT", 0) >= MIN_RETRIES
+                && local.channelTls()
+                        .isAppliedTo(
+                                channel.text(0, "SSL_VERIFY_SERVER_CERTIFICATE").equals("YES"),
+                                channel.text(0, "SSL_CA_FILE"));
     }
 
     // Errant transactions and rebuilds.
@@ -858,7 +863,7 @@ public final class MysqlEngine extends SqlEngine {
                 + source.port() + ", SOURCE_USER="
                 + SqlLiterals.quote(settings().replication().user()) + ", SOURCE_PASSWORD="
                 + SqlLiterals.quote(settings().replication().password()) + ", GET_SOURCE_PUBLIC_KEY=1, " + RETRY_OPTIONS
-                + settings().replicationTls().sourceOptions("SOURCE");
+                + local.channelTls().sourceOptions("SOURCE");
         if (status.source() != null) {
             // While the applier runs, the unapplied relay log survives the change.
             String startApplierSql = status.applierRunning() ? "" : START_APPLIER + ";";

@@ -26,6 +26,7 @@ import org.haarbiter.agent.engine.mysql.client.LocalServer;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
+import org.haarbiter.agent.engine.mysql.client.ReplicationTls;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
 import org.haarbiter.agent.engine.mysql.prepare.OriginalsRecorder;
 import org.haarbiter.agent.engine.mysql.prepare.SqlPreparer;
@@ -250,6 +251,17 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
     @Override
     public final SqlPreparer preparer() {
         return preparer;
+    }
+
+    @Override
+    public final boolean needsServerCertificate() {
+        return local.settings().replicationTls().mode() == ReplicationTls.Mode.AUTOMATIC
+                || preparer.certificateFiles().isInstalled();
+    }
+
+    @Override
+    public final void maintainCertificate(boolean serverResponds) {
+        preparer.certificateFiles().maintain(serverResponds);
     }
 
     @Override

@@ -51,6 +51,9 @@ final class SqlHousekeeper {
         /** Writes what the state directory lacks, such as the original settings of an adopted server. */
         void storeState();
 
+        /** Keeps the server's certificate current. Called every few seconds, also while the server is stopped. */
+        void maintainCertificate(boolean serverResponds);
+
         /** Queries metadata that seldom changes. Called every few seconds. */
         void refreshMetadata(ReconnectingMysqlConnection connection, ServerProcess server, long deadlineNanos)
                 throws MysqlException;
@@ -125,6 +128,9 @@ final class SqlHousekeeper {
         boolean wasPrimary = false;
         while (!closed) {
             ServerProcess server = local.monitor().server();
+            if (!rebuilds.isRebuilding()) {
+                tasks.maintainCertificate(responsive);
+            }
             if (server != null && responsive && server.exitReason() == null) {
                 tasks.storeState();
                 boolean newProcess = !warmedInstance.equals(server.instance());

@@ -90,9 +90,16 @@ public final class TransitionMembers {
         return status == null ? List.of() : status.changes();
     }
 
-    /** The members that have a pending change with this method, in a new set. */
+    /** The members that have a pending change with this method, other than that of {@link #needingVerification}, in a new set. */
     public SortedSet<String> needing(Method method) {
-        return matching(member -> changes(member).stream().anyMatch(change -> change.method() == method));
+        return matching(member -> changes(member).stream()
+                .anyMatch(change -> change.method() == method && change.stage() != ServerChange.VERIFICATION_STAGE));
+    }
+
+    /** The members that have a pending change of {@link ServerChange#VERIFICATION_STAGE}, in a new set. */
+    public SortedSet<String> needingVerification() {
+        return matching(member ->
+                changes(member).stream().anyMatch(change -> change.stage() == ServerChange.VERIFICATION_STAGE));
     }
 
     /** Describes the replicas that are connected to a member that has reported its result of the task. */

@@ -168,6 +168,9 @@ public final class TransitionPlanner {
         if (acksSuspended()) {
             return setAcksSuspended(false);
         }
+        if (!primaryPending && !members.needingVerification().isEmpty()) {
+            return changeVerification("turning on");
+        }
         SortedSet<String> behind =
                 members.matching(member -> !members.data(member).isComplete());
         if (!behind.isEmpty()) {
@@ -185,6 +188,9 @@ public final class TransitionPlanner {
         String broken = members.notReplicating();
         if (broken != null) {
             return blocked(broken);
+        }
+        if (!members.needingVerification().isEmpty()) {
+            return changeVerification("turning off");
         }
         if (!transition.request().noSwitchover()) {
             String target = members.primaryAfterRelease();
@@ -312,6 +318,24 @@ public final class TransitionPlanner {
     private NextStep installConfigFile() {
         return assign(
                 Action.CONFIGURE, 0, members.needing(Method.CONFIG_FILE), "installing the arbiter's configuration");
+    }
+
+    /** One member at a time, because each replica reconnects, and commits wait while none is connected. */
+    private NextStep changeVerification(String verb) {
+        String member = members.needingVerification().first();
+        int stage = ServerChange.VERIFICATION_STAGE;
+        Assignment last = transition.assignment();
+        return last.stage() == stage && last.members().contains(member)
+                ? blocked(member + " still needs " + pendingSettings(member, Method.ONLINE))
+                : advance(
+                        Stage.RUNNING,
+                        new Assignment(
+                                Action.APPLY_ONLINE,
+                                stage,
+                                "",
+                                new TreeSet<>(Set.of(member)),
+                                verb + " the verification of sources on " + member),
+                        acksSuspended());
     }
 
     private NextStep applyOnline() {

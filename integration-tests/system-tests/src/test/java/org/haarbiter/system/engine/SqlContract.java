@@ -353,7 +353,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
     }
 
     /** The value of the replica status column whose name has this suffix. */
-    private static String replicaStatus(SqlServer replica, String column) {
+    static String replicaStatus(SqlServer replica, String column) {
         try (Connection root = replica.connectAsRoot();
                 Statement statement = root.createStatement();
                 ResultSet status = statement.executeQuery("SHOW REPLICA STATUS")) {

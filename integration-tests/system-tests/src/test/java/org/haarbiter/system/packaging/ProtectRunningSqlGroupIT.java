@@ -27,6 +27,9 @@ class ProtectRunningSqlGroupIT {
     private static final String FIXTURE = "running-sql-group.sh";
     private static final String JOIN = "ha-agent join 10.0.1.23:7501 --token ";
 
+    private static final String TLS = "/var/lib/ha-arbiter/agent-orders/tls/";
+    private static final String REPLICA_STATUS = "mariadb -Ee 'SHOW SLAVE STATUS' | grep ";
+
     /** The gate raises it, because it must pass on a machine of any speed. */
     private static final long MAX_GAP_MILLIS = Long.getLong("tutorial.max-gap-millis", 1_000);
 
@@ -108,12 +111,16 @@ class ProtectRunningSqlGroupIT {
             assertUnchanged("settings while observed", settings, serverSettings());
             checkWrites("join", MAX_GAP_MILLIS);
 
-            hosts.next("hactl adopt", "orders");
+            hosts.await(3, "hactl check | grep SOURCE_NOT_VERIFIED");
+            assertThat(hosts.next("hactl adopt", "orders"))
+                    .contains("ssl_cert", "SSL_VERIFY_SERVER_CERT", engine.equals("mysql") ? "ca.pem" : "OUTFILE");
             checkWrites("adopt", MAX_GAP_MILLIS);
+            assertSecure();
             assertThat(hosts.host(2).run("ha-agent leave").err()).contains("hactl release orders");
             System.out.println(hosts.host(3).run("hactl check").combined());
             failOverAndRebuild();
-
+            assertSecure();
+            rejectImpostors();
             hosts.next("hactl release", "orders");
             hosts.assertCompleted();
             checkWrites("release", MAX_GAP_MILLIS);
@@ -170,6 +177,48 @@ class ProtectRunningSqlGroupIT {
                     .as("the native library, which the database's user must not be able to replace")
                     .contains("/usr/lib/ha-arbiter/agent/lib/com/sun/jna/")
                     .doesNotContain(".tmp");
+        }
+
+        private void assertSecure() throws Exception {
+            hosts.await(
+                    3,
+                    "! { hactl status; hactl check; } | grep -E 'SECURE_FILE_PRIV_UNSET|SOURCE_NOT_VERIFIED|TLS_RENEWAL|UNREADABLE'");
+            for (int n : TutorialHosts.ALL) {
+                assertThat(run(n, "mariadb -Ne \"SELECT LOAD_FILE('" + TLS + "node.key') IS NULL, @@ssl_cert\""))
+                        .isEqualTo("1\t.ha-arbiter-server.pem\n");
+                if (n != primary()) {
+                    hosts.await(n, REPLICA_STATUS + "'Verify_Server_Cert: Yes'");
+                }
+            }
+        }
+
+        /** The primary poses as the impostor. The other replica keeps its connection, so writes continue. */
+        private void rejectImpostors() throws Exception {
+            int source = primary();
+            int replica = source % 3 + 1;
+            String certificate = TLS + "database.pem";
+            String reload =
+                    "mariadb -e '" + (engine.equals("mysql") ? "ALTER INSTANCE RELOAD TLS" : "FLUSH LOCAL SSL") + "'";
+            String install = "install -o mysql -m 600 /srv/%1$s /srv/next && mv /srv/next " + certificate;
+            String activate = install
+                    + " && install -o mysql -m 600 /srv/%1$s /srv/next && mv /srv/next /var/lib/mysql/.ha-arbiter-server.pem && "
+                    + reload;
+            run(
+                    source,
+                    "cp " + certificate
+                            + " /srv/genuine; openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=x"
+                            + " -addext subjectAltName=IP:" + TutorialHosts.address(source)
+                            + " -keyout /srv/key -out /srv/other-ca && cat /srv/key >>/srv/other-ca");
+            Files.writeString(hosts.host(source).resolve("srv/other-host"), run(replica, "cat " + certificate));
+            for (String impostor : List.of("other-ca", "other-host")) {
+                run(source, activate.formatted(impostor));
+                run(replica, "mariadb -e 'STOP SLAVE IO_THREAD; START SLAVE IO_THREAD'");
+                hosts.await(replica, REPLICA_STATUS + "'Last_IO_Error: .*SSL'");
+                // The second time, the agent copies and loads the file, as after a renewal.
+                run(source, (impostor.equals("other-ca") ? activate : install).formatted("genuine"));
+                hosts.await(replica, REPLICA_STATUS + "'IO_Running: Yes'");
+            }
+            checkWrites("impostors", MAX_GAP_MILLIS);
         }
 
         private void failOverAndRebuild() throws Exception {
@@ -242,7 +291,8 @@ class ProtectRunningSqlGroupIT {
 
         private List<String> serverSettings() throws Exception {
             return collect("mariadb -Ne \"SHOW GLOBAL VARIABLES WHERE Variable_name NOT IN (" + STATE_VARIABLES
-                    + "); SHOW PLUGINS\"" + " && find /etc/mysql -type f -exec md5sum {} +");
+                    + "); SHOW PLUGINS\"" + " && find /etc/mysql -type f -exec md5sum {} + && { " + REPLICA_STATUS
+                    + "_SSL_ || true; }");
         }
 
         /** Omits the replication account, which stays while replication uses it. */

@@ -129,8 +129,9 @@ public final class ConfigChecker implements AutoCloseable {
         slowChecks.startRound(server);
         try {
             engineChecks.checkStaticSettings(slowChecks);
-            SqlChecks checks =
-                    new SqlChecks(dialect, new SqlChecks.Host(settings, local.isConfigInstalled(), diskMonitor));
+            SqlChecks checks = new SqlChecks(
+                    dialect,
+                    new SqlChecks.Host(settings, local.channelTls().current(), local.isConfigInstalled(), diskMonitor));
             checks.run(slowChecks);
             ConfigSnapshot accounts = checks.accountsConfig();
             if (local.monitor().server() == server) {

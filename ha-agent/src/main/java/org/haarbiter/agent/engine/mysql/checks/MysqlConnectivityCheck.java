@@ -8,6 +8,7 @@ import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
+import org.haarbiter.agent.engine.mysql.client.ReplicationTls;
 import org.haarbiter.agent.engine.mysql.client.SourceTlsVerifier;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
 import org.haarbiter.agent.engine.mysql.client.TcpSessions;
@@ -42,12 +43,15 @@ final class MysqlConnectivityCheck {
             Pattern.compile("REPLICATION SLAVE(,| ON)|ALL PRIVILEGES ON \\*\\.\\*");
 
     private final MysqlSettings settings;
+    private final ReplicationTls tls;
     private final HostPort server;
     private final boolean mariadb;
     private final long deadline;
     private @Nullable ConfigSnapshot remoteConfig;
 
-    MysqlConnectivityCheck(MysqlSettings settings, HostPort server, boolean mariadb, long deadlineNanos) {
+    MysqlConnectivityCheck(
+            MysqlSettings settings, ReplicationTls tls, HostPort server, boolean mariadb, long deadlineNanos) {
+        this.tls = tls;
         this.settings = settings;
         this.server = server;
         this.mariadb = mariadb;
@@ -64,7 +68,7 @@ final class MysqlConnectivityCheck {
     @Nullable
     ConnectivityFailure run(@Nullable SqlServerIdentity localIdentity, boolean usesClientCertificate) {
         try {
-            SourceTlsVerifier verifier = SourceTlsVerifier.of(settings.replicationTls(), mariadb);
+            SourceTlsVerifier verifier = SourceTlsVerifier.of(tls, mariadb);
             ConnectivityFailure failure = logIn(verifier, localIdentity, usesClientCertificate);
             if (failure == null || verifier.usesTls()) {
                 return failure;

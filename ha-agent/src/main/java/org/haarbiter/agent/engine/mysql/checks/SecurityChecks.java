@@ -81,7 +81,9 @@ final class SecurityChecks {
         }
         try {
             return CertificateExpiry.problem(
-                    CaCertificates.leafExpiry(Path.of(paths.text(0, 0)).resolve(paths.text(0, 1))),
+                    CaCertificates.leaf(Path.of(paths.text(0, 0)).resolve(paths.text(0, 1)))
+                            .getNotAfter()
+                            .toInstant(),
                     Instant.now(),
                     "Renew ssl_cert, then run: FLUSH SSL");
         } catch (IOException | GeneralSecurityException e) {
@@ -98,7 +100,8 @@ final class SecurityChecks {
                 channel.number(0, dialect == SqlDialect.MARIADB ? "Master_Port" : "port", 3_306));
     }
 
-    static List<Problem> run(MysqlSettings settings, SqlDialect dialect, MysqlConnection session, long deadlineNanos)
+    static List<Problem> run(
+            MysqlSettings settings, ReplicationTls tls, SqlDialect dialect, MysqlConnection session, long deadlineNanos)
             throws MysqlException {
         List<Problem> found = new ArrayList<>();
         Problem expiryProblem = dialect == SqlDialect.MARIADB
@@ -109,13 +112,13 @@ final class SecurityChecks {
         }
         boolean caReadable = true;
         try {
-            SourceTlsVerifier.of(settings.replicationTls(), dialect == SqlDialect.MARIADB);
+            SourceTlsVerifier.of(tls, dialect == SqlDialect.MARIADB);
         } catch (IOException | GeneralSecurityException e) {
             caReadable = false;
             found.add(Problem.warning(
                     ProblemCode.SERVER_FILE_UNREADABLE,
                     "The agent cannot test replication logins on other members, because it cannot read replication-ca-file "
-                            + settings.replicationTls().caFile() + " (" + TextSanitizer.sanitize(e.toString()) + ").",
+                            + tls.caFile() + " (" + TextSanitizer.sanitize(e.toString()) + ").",
                     "Make sure that the file contains PEM certificates and that the agent's user can read it."));
         }
         if (settings.rebuild().tls() == null) {
@@ -123,14 +126,18 @@ final class SecurityChecks {
         }
         List<QueryResult> results = session.run(dialect == SqlDialect.MARIADB ? MARIADB_SQL : MYSQL_SQL, deadlineNanos);
         if (results.get(0).text(0, 0).isEmpty()) {
-            found.add(secureFilePrivUnset());
+            found.add(secureFilePrivUnset(
+                    dialect == SqlDialect.MARIADB && settings.rebuild().tls().directory() != null));
         }
-        ReplicationTls tls = settings.replicationTls();
+
         if (tls.mode() != ReplicationTls.Mode.VERIFIED) {
-            found.add(Problem.warning(
-                    ProblemCode.SOURCE_NOT_VERIFIED,
-                    "Replicas send their password without verifying the source's certificate.",
-                    "Give the servers certificates, then set server.replication-ca-file in the agent's settings."));
+            found.add(
+                    Problem.warning(
+                            ProblemCode.SOURCE_NOT_VERIFIED,
+                            "Replicas send their password without verifying the source's certificate.",
+                            tls.mode() == ReplicationTls.Mode.AUTOMATIC
+                                    ? "Run 'hactl adopt'. If this remains, a server has a certificate of its own: give all servers certificates for their addresses, from a CA in their ssl_ca, and repeat the command."
+                                    : "Give the servers certificates, then set server.replication-ca-file in the agent's settings."));
         } else if (caReadable
                 && !results.get(1).isEmpty()
                 && results.get(1)
@@ -138,7 +145,7 @@ final class SecurityChecks {
                         .equalsIgnoreCase("No")) {
             HostPort source = source(results.get(1), dialect);
             ConnectivityFailure failure = new MysqlConnectivityCheck(
-                            settings, source, dialect == SqlDialect.MARIADB, deadlineNanos)
+                            settings, tls, source, dialect == SqlDialect.MARIADB, deadlineNanos)
                     .run(null, false);
             if (failure != null) {
                 // The remedy below would break replication.
@@ -162,11 +169,13 @@ final class SecurityChecks {
         return found;
     }
 
-    private static Problem secureFilePrivUnset() {
+    private static Problem secureFilePrivUnset(boolean setByAdoption) {
         return Problem.warning(
                 ProblemCode.SECURE_FILE_PRIV_UNSET,
                 "secure_file_priv is not set, so accounts with the FILE privilege can read the agent's key.",
-                ProblemCollector.configRemedy("secure_file_priv=/usr/share (or another existing directory)"));
+                setByAdoption
+                        ? "Run 'hactl adopt', unless the server's configuration sets an empty value. In that case, set a directory there and restart the server."
+                        : ProblemCollector.configRemedy("secure_file_priv=/usr/share (or another existing directory)"));
     }
 
     /** The checks that need neither files nor an agent's settings. The session must use TLS if the server offers it. */
@@ -178,7 +187,7 @@ final class SecurityChecks {
                 .text(0, 0)
                 .isEmpty()) {
             // No agent has a key yet.
-            found.add(secureFilePrivUnset().withSeverity(Severity.INFO));
+            found.add(secureFilePrivUnset(false).withSeverity(Severity.INFO));
         }
     }
 }

@@ -75,8 +75,8 @@ public final class SourceChecker {
             LOG.debug("reading the replication connection settings", e);
             return null;
         }
-        MysqlConnectivityCheck check =
-                new MysqlConnectivityCheck(settings, server, dialect == SqlDialect.MARIADB, deadline);
+        MysqlConnectivityCheck check = new MysqlConnectivityCheck(
+                settings, local.channelTls().current(), server, dialect == SqlDialect.MARIADB, deadline);
         ConnectivityFailure failure = check.run(identity, usesCertificate);
         ConfigSnapshot remoteConfig = check.remoteConfig();
         Observation observation = local.monitor().last();

@@ -11,6 +11,7 @@ import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
+import org.haarbiter.agent.engine.mysql.client.ReplicationTls;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
 import org.haarbiter.common.model.ConfigSnapshot;
 import org.jspecify.annotations.Nullable;
@@ -30,7 +31,8 @@ final class SqlChecks {
     private @Nullable TableChecks tables;
 
     /** What a check can use only on the server's own host. */
-    record Host(MysqlSettings settings, boolean configInstalled, SecondaryDiskMonitor diskMonitor) {}
+    record Host(
+            MysqlSettings settings, ReplicationTls tls, boolean configInstalled, SecondaryDiskMonitor diskMonitor) {}
 
     /** @param host null if the checks run on another host */
     SqlChecks(SqlDialect dialect, @Nullable Host host) {
@@ -55,7 +57,7 @@ final class SqlChecks {
         if (host == null) {
             SecurityChecks.runRemotely(dialect, session, deadline, found.problems());
         } else {
-            found.problems().addAll(SecurityChecks.run(host.settings(), dialect, session, deadline));
+            found.problems().addAll(SecurityChecks.run(host.settings(), host.tls(), dialect, session, deadline));
         }
     }
 

@@ -27,7 +27,7 @@ public record ExternalChannelSettings(String name, HostPort source, Credentials 
                 section.string("name", NAME, "1 to 64 lower-case letters, digits, _ or -"),
                 section.hostPort("source"),
                 Credentials.read(section, "credentials-file", section.path("credentials-file")),
-                MysqlSettings.replicationTls(section));
+                MysqlSettings.replicationTls(section, false));
     }
 
     /** The name and the source, which must be the same on all members. */

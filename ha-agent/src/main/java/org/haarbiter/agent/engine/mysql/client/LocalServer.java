@@ -22,6 +22,7 @@ public final class LocalServer {
 
     private final MysqlSettings settings;
     private final SqlDialect dialect;
+    private final ChannelTls channelTls;
     private final SqlProcessLocator locator;
     private final ConnectionReset connectionReset;
     private final ExitHandler exitHandler;
@@ -34,6 +35,7 @@ public final class LocalServer {
     public LocalServer(MysqlSettings settings, SqlDialect dialect, ServerProbe<ServerProcess> probe) {
         this.settings = settings;
         this.dialect = dialect;
+        this.channelTls = new ChannelTls(settings.replicationTls());
         this.locator = new SqlProcessLocator(settings.socket(), settings.dataDirectory());
         this.connectionReset = new ConnectionReset(settings.address());
         this.exitHandler =
@@ -51,6 +53,10 @@ public final class LocalServer {
 
     public SqlDialect dialect() {
         return dialect;
+    }
+
+    public ChannelTls channelTls() {
+        return channelTls;
     }
 
     public SqlProcessLocator locator() {
@@ -113,7 +119,7 @@ public final class LocalServer {
             throws IOException, MysqlException {
         boolean mariadb = dialect == SqlDialect.MARIADB;
         try {
-            SourceTlsVerifier verifier = SourceTlsVerifier.of(settings.replicationTls(), mariadb);
+            SourceTlsVerifier verifier = SourceTlsVerifier.of(channelTls.current(), mariadb);
             try {
                 return TcpSessions.open(server, verifier, account, deadlineNanos);
             } catch (MysqlException e) {

@@ -57,6 +57,11 @@ public final class MysqlException extends Exception {
         return new MysqlException(Kind.REJECTED, 0, reason);
     }
 
+    /** True if the server responded, but failed verification. */
+    public boolean isUntrusted() {
+        return kind() == Kind.REJECTED && code() == 0;
+    }
+
     public static MysqlException timeout() {
         return new MysqlException(Kind.TIMEOUT, 0, "timed out");
     }

@@ -52,7 +52,7 @@ public record MysqlSettings(
                 agent,
                 agentFile.toString(),
                 replication,
-                replicationTls(section),
+                replicationTls(section, context.tls() != null && context.tls().directory() != null),
                 ExternalChannelSettings.read(section.section("external-channel")),
                 ServerTimeouts.read(section, context.timing()),
                 rebuild(section, context.stateDirectory(), context.tls()),
@@ -68,10 +68,15 @@ public record MysqlSettings(
                 tls);
     }
 
-    static ReplicationTls replicationTls(SettingsSection section) {
+    static ReplicationTls replicationTls(SettingsSection section, boolean hasBuiltInCa) {
         ReplicationTls.Mode mode = section.oneOf(
                 "replication-tls",
                 section.has("replication-ca-file") ? ReplicationTls.Mode.VERIFIED : ReplicationTls.Mode.SERVER_DEFAULT);
+        section.check(
+                hasBuiltInCa || mode != ReplicationTls.Mode.AUTOMATIC,
+                "replication-tls",
+                "automatic",
+                "must be another mode: this one is for replication within a group whose agents have tls.directory");
         boolean verified = mode == ReplicationTls.Mode.VERIFIED;
         // Not resolved against the settings file: the server reads this path, and may have a different root directory.
         String file = section.string("replication-ca-file", "");

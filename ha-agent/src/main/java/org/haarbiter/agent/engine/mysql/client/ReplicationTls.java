@@ -9,8 +9,10 @@ import org.jspecify.annotations.Nullable;
  * @param mode the TLS mode
  * @param caFile a file, readable by the server, with the CAs that may sign a source's certificate; null except with
  *     {@link Mode#VERIFIED}
+ * @param crlFile a file, readable by the server, with the certificates that the CA has revoked; null for none
  */
-public record ReplicationTls(Mode mode, @Nullable String caFile) {
+public record ReplicationTls(
+        Mode mode, @Nullable String caFile, @Nullable String crlFile) {
 
     /** The TLS modes. */
     public enum Mode {
@@ -25,7 +27,9 @@ public record ReplicationTls(Mode mode, @Nullable String caFile) {
          * Encrypted. The source's certificate must be signed by a CA in the file and match the host of the source's
          * {@code address}. Without this, any server at that address obtains the replication password.
          */
-        VERIFIED
+        VERIFIED,
+        /** As {@link #SERVER_DEFAULT}, until {@code hactl adopt} has set up certificates and verification: see {@link ChannelTls}. */
+        AUTOMATIC
     }
 
     /** No encryption. */
@@ -39,6 +43,11 @@ public record ReplicationTls(Mode mode, @Nullable String caFile) {
         }
     }
 
+    /** Settings without a revocation list. */
+    public ReplicationTls(Mode mode, @Nullable String caFile) {
+        this(mode, caFile, null);
+    }
+
     /**
      * The CHANGE REPLICATION SOURCE or CHANGE MASTER options for each new source, with a leading comma; empty for none.
      */
@@ -46,6 +55,7 @@ public record ReplicationTls(Mode mode, @Nullable String caFile) {
         return mode == Mode.VERIFIED
                 ? ", " + prefix + "_SSL=1, " + prefix + "_SSL_VERIFY_SERVER_CERT=1, " + prefix + "_SSL_CA="
                         + SqlLiterals.quote(String.valueOf(caFile))
+                        + (crlFile == null ? "" : ", " + prefix + "_SSL_CRL=" + SqlLiterals.quote(crlFile))
                 : "";
     }
 

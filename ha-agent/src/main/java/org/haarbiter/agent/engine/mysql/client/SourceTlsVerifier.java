@@ -5,6 +5,7 @@ import java.net.Socket;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.security.cert.CertificateException;
+import java.security.cert.X509CRL;
 import java.security.cert.X509Certificate;
 import java.util.Objects;
 import javax.net.ssl.SSLContext;
@@ -48,8 +49,8 @@ public final class SourceTlsVerifier {
     public static SourceTlsVerifier of(ReplicationTls tls, boolean mariadb)
             throws IOException, GeneralSecurityException {
         return switch (tls.mode()) {
-            case VERIFIED -> verified(Path.of(String.valueOf(tls.caFile())));
-            case SERVER_DEFAULT -> mariadb ? none(true) : encryptOnly(false);
+            case VERIFIED -> verified(tls);
+            case SERVER_DEFAULT, AUTOMATIC -> mariadb ? none(true) : encryptOnly(false);
             case DISABLED -> none(mariadb);
         };
     }
@@ -63,8 +64,10 @@ public final class SourceTlsVerifier {
         return new SourceTlsVerifier(context(new AcceptAllTrustManager()), null, false, !mariadb);
     }
 
-    private static SourceTlsVerifier verified(Path caFile) throws IOException, GeneralSecurityException {
-        DeferredTrustManager trustManager = new DeferredTrustManager(CaCertificates.trustManager(caFile));
+    private static SourceTlsVerifier verified(ReplicationTls tls) throws IOException, GeneralSecurityException {
+        DeferredTrustManager trustManager = new DeferredTrustManager(
+                CaCertificates.trustManager(Path.of(String.valueOf(tls.caFile()))),
+                tls.crlFile() == null ? null : CaCertificates.revocationList(Path.of(tls.crlFile())));
         return new SourceTlsVerifier(context(trustManager), trustManager, false, true);
     }
 
@@ -109,8 +112,10 @@ public final class SourceTlsVerifier {
         String failure = encrypted ? trustManager.failure : "it does not offer TLS";
         return failure == null
                 ? null
-                : "its identity cannot be verified (" + failure
-                        + "): set ssl_cert, ssl_key and ssl_ca in its configuration file, with a certificate for its host name";
+                : "its identity cannot be verified (" + failure + "): "
+                        + (trustManager.revoked != null
+                                ? "run 'hactl adopt' to give it a certificate"
+                                : "set ssl_cert, ssl_key and ssl_ca in its configuration file, with a certificate for its host name");
     }
 
     private static SSLContext context(TrustManager trustManager) throws GeneralSecurityException {
@@ -134,10 +139,14 @@ public final class SourceTlsVerifier {
     private static final class DeferredTrustManager extends AcceptAllTrustManager {
         private final X509ExtendedTrustManager delegate;
 
+        /** Only the built-in CA has one. */
+        private final @Nullable X509CRL revoked;
+
         /** Why the certificate was rejected; null once a certificate has been verified. */
         private volatile @Nullable String failure = "it presented no certificate";
 
-        DeferredTrustManager(X509ExtendedTrustManager delegate) {
+        DeferredTrustManager(X509ExtendedTrustManager delegate, @Nullable X509CRL revoked) {
+            this.revoked = revoked;
             this.delegate = delegate;
         }
 
@@ -145,7 +154,7 @@ public final class SourceTlsVerifier {
         public void checkServerTrusted(X509Certificate[] chain, String type, Socket socket) {
             try {
                 delegate.checkServerTrusted(chain, type, socket);
-                failure = null;
+                failure = revoked != null && revoked.isRevoked(chain[0]) ? "its certificate is revoked" : null;
             } catch (CertificateException e) {
                 failure = String.valueOf(e.getMessage());
             }

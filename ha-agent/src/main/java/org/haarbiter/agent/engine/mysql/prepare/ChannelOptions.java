@@ -18,7 +18,14 @@ final class ChannelOptions {
     private static final String USE_GTID = "SOURCE_USE_GTID";
     private static final String PUBLIC_KEY = "GET_SOURCE_PUBLIC_KEY";
     private static final List<String> TEXT_OPTIONS = List.of(
-            HOST, USER, "SOURCE_SSL_CA", "SOURCE_SSL_CAPATH", "SOURCE_SSL_CERT", "SOURCE_SSL_KEY", "SOURCE_SSL_CIPHER");
+            HOST,
+            USER,
+            "SOURCE_SSL_CA",
+            "SOURCE_SSL_CAPATH",
+            "SOURCE_SSL_CRL",
+            "SOURCE_SSL_CERT",
+            "SOURCE_SSL_KEY",
+            "SOURCE_SSL_CIPHER");
 
     /** The column of the replica status for each option that both dialects have. */
     private static final Map<String, String> COLUMNS = Map.ofEntries(
@@ -28,6 +35,7 @@ final class ChannelOptions {
             Map.entry("SOURCE_DELAY", "SQL_Delay"),
             Map.entry("SOURCE_SSL_CA", "Source_SSL_CA_File"),
             Map.entry("SOURCE_SSL_CAPATH", "Source_SSL_CA_Path"),
+            Map.entry("SOURCE_SSL_CRL", "Source_SSL_Crl"),
             Map.entry("SOURCE_SSL_CERT", "Source_SSL_Cert"),
             Map.entry("SOURCE_SSL_KEY", "Source_SSL_Key"),
             Map.entry("SOURCE_SSL_CIPHER", "Source_SSL_Cipher"));
@@ -78,16 +86,28 @@ final class ChannelOptions {
                 desired.put(AUTO_POSITION, "0");
             }
         }
-        boolean verified = "1".equals(current.get("SOURCE_SSL_VERIFY_SERVER_CERT"));
-        if (verified || !originals.has(SqlOriginals.CHANNEL_REMOVED)) {
+        boolean changedByAdoption = originals.has(SqlOriginals.SOURCE_CA) || originals.hasCertificate();
+        if (current.getOrDefault("SOURCE_SSL_CA", "").endsWith(ServerCertificateFiles.CA)) {
+            // The release deletes these files, also on a former primary, which has no original options.
+            desired.putIfAbsent("SOURCE_SSL_VERIFY_SERVER_CERT", "0");
+            desired.putIfAbsent("SOURCE_SSL_CA", "");
+            desired.putIfAbsent("SOURCE_SSL_CRL", "");
+        }
+        boolean verified = !changedByAdoption && "1".equals(current.get("SOURCE_SSL_VERIFY_SERVER_CERT"));
+        if (!changedByAdoption && (verified || !originals.has(SqlOriginals.CHANNEL_REMOVED))) {
             desired.keySet().removeIf(option -> option.startsWith("SOURCE_SSL"));
         }
         if (!originals.has(SqlOriginals.CHANNEL_REMOVED)) {
             desired.remove("SOURCE_DELAY");
         }
         // The certificate of a verified source need not have the original host name.
-        if (verified || !server.channel("Source_Server_Id").equals(originals.get(SqlOriginals.SOURCE_ID))) {
+        boolean sameSource = server.channel("Source_Server_Id").equals(originals.get(SqlOriginals.SOURCE_ID));
+        if (verified || !sameSource) {
             desired.remove(HOST);
+        }
+        if (originals.hasCertificate() && !sameSource) {
+            // Each MySQL server generates a CA of its own.
+            desired.replace("SOURCE_SSL_CA", "");
         }
         if (originals.has(SqlOriginals.ACCOUNT_REJECTED)) {
             desired.remove(USER);

@@ -29,12 +29,15 @@ public final class OriginalsRecorder {
     private volatile boolean captured;
     private volatile boolean captureFailed;
 
+    private SqlOriginals initial = new SqlOriginals(Map.of());
+
     /** Reads the state directory, and nothing from the server. */
     public OriginalsRecorder(LocalServer local) {
         this.local = local;
         this.store = new OriginalSettings(local.settings().rebuild().stateDirectory());
         try {
             SqlOriginals originals = read();
+            initial = originals;
             captured = originals.has(SqlOriginals.ROLE);
             local.setConfigInstalled(originals.get(SqlOriginals.CONFIG).contains("sync_binlog="));
         } catch (EngineException e) {
@@ -161,9 +164,18 @@ public final class OriginalsRecorder {
         }
     }
 
+    /** The values that were stored when the agent started; none if they were unreadable. */
+    SqlOriginals initial() {
+        return initial;
+    }
+
     SqlOriginals read() throws EngineException {
         write();
         return new SqlOriginals(store.read());
+    }
+
+    void recordIfAbsent(Map<String, String> values) throws EngineException {
+        store.recordIfAbsent(values);
     }
 
     void put(String name, String value) throws EngineException {

@@ -72,6 +72,7 @@ final class ServerRestart {
         }
         RequiredSetting.of(server.dialect()).forEach(setting -> variables.remove(setting.name()));
         variables.remove("max_relay_log_size");
+        variables.values().removeIf(SqlSecurityPlan.TLS_FILES::containsValue);
         variables.keySet().removeIf(NOT_A_SETTING.asMatchPredicate());
         variables
                 .values()

@@ -32,6 +32,9 @@ record SqlOriginals(Map<String, String> values) {
 
     static final String CONFIG_UNKNOWN = "unknown";
 
+    /** The CA file with which {@link SourceVerification} makes the channel verify its source. */
+    static final String SOURCE_CA = "source-ca";
+
     /** The statements that must follow the online change in progress. */
     static final String CLEANUP = "cleanup";
 
@@ -59,6 +62,11 @@ record SqlOriginals(Map<String, String> values) {
             }
         });
         return section;
+    }
+
+    /** True if the adoption has given the server a certificate, or was about to. */
+    boolean hasCertificate() {
+        return values.containsKey(VARIABLE + SqlSecurityPlan.CERTIFICATE);
     }
 
     boolean wasPrimary() {

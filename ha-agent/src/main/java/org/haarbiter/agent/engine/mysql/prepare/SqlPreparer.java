@@ -2,6 +2,7 @@ package org.haarbiter.agent.engine.mysql.prepare;
 
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
@@ -18,6 +19,7 @@ import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
+import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.ServerChange;
 import org.haarbiter.common.model.ServerChange.Method;
 import org.haarbiter.common.model.ServerChange.Purpose;
@@ -34,6 +36,8 @@ public final class SqlPreparer implements ServerPreparer {
     private final Runnable onChange;
     private final Consumer<String> onShutdown;
     private final UnloggedGtids unloggedGtids;
+    private final ServerCertificateFiles certificateFiles;
+    private final SourceVerification verification;
 
     private interface Task {
         void run(SqlServerState server, MysqlConnection session, long deadline) throws EngineException, MysqlException;
@@ -52,6 +56,15 @@ public final class SqlPreparer implements ServerPreparer {
         this.onChange = onChange;
         this.onShutdown = onShutdown;
         this.unloggedGtids = new UnloggedGtids(local.settings().rebuild().stateDirectory());
+        SqlOriginals stored = originals.initial();
+        this.certificateFiles = new ServerCertificateFiles(local, stored);
+        this.verification =
+                new SourceVerification(local, originals, certificateFiles, stored.get(SqlOriginals.SOURCE_CA));
+    }
+
+    /** The files of the certificate that an adoption has given the server. Any thread. */
+    public ServerCertificateFiles certificateFiles() {
+        return certificateFiles;
     }
 
     /** What a MariaDB server had applied when an adoption restarted it. Any thread. */
@@ -80,15 +93,17 @@ public final class SqlPreparer implements ServerPreparer {
         if (stored.has(SqlOriginals.CLEANUP)) {
             changes.add(new ServerChange("last online change", "interrupted", "finished", Method.ONLINE, 1, ""));
         }
-        withServer(
-                "reading the server's settings",
-                timeout,
-                (server, session, deadline) -> changes.addAll(
-                        purpose == Purpose.ADOPTION
-                                ? adoptionPlan(server)
-                                        .changes(commands.configureCommand() != null
-                                                && !isInstalled(managedLines(server)))
-                                : releaseChanges(server, ChannelOptions.read(server, session, deadline), stored)));
+        withServer("reading the server's settings", timeout, (server, session, deadline) -> {
+            changes.addAll(
+                    purpose == Purpose.ADOPTION
+                            ? adoptionPlan(server)
+                                    .changes(commands.configureCommand() != null && !isInstalled(managedLines(server)))
+                            : releaseChanges(server, ChannelOptions.read(server, session, deadline), stored));
+            SqlSecurityPlan security = securityPlan(server);
+            security.steps(purpose).forEach(step -> changes.add(step.change()));
+            changes.addAll(security.restarts(purpose));
+            changes.addAll(verification.changes(purpose, server, security));
+        });
         if (stored.has(SqlOriginals.RESTART_VARIABLES)) {
             changes.add(new ServerChange("last restart", "interrupted", "finished", Method.RESTART, 0, ""));
         }
@@ -117,6 +132,33 @@ public final class SqlPreparer implements ServerPreparer {
                     .toList();
         } catch (MysqlException e) {
             throw new EngineException("listing the server's replicas: " + e.getMessage(), e);
+        }
+    }
+
+    @Override
+    public void setOtherServers(Collection<HostPort> servers) {
+        verification.setOtherServers(servers);
+    }
+
+    @Override
+    public void changeVerification(Purpose purpose, Runnable reconnect, Duration timeout) throws EngineException {
+        withServer("changing the verification of sources", timeout, (server, session, deadline) -> {
+            originals.recordAll(server, session, deadline);
+            verification.apply(purpose, server, securityPlan(server), reconnect, session, deadline);
+        });
+        onChange.run();
+    }
+
+    private SqlSecurityPlan securityPlan(SqlServerState server) throws EngineException {
+        return new SqlSecurityPlan(server, originals.read(), local.settings());
+    }
+
+    /** Call before a statement or a line of the security plan is applied. */
+    private void prepareSecurity(SqlServerState server) throws EngineException {
+        SqlSecurityPlan security = securityPlan(server);
+        originals.recordIfAbsent(security.currentValues());
+        if (security.providesCertificate()) {
+            certificateFiles.install(originals.read());
         }
     }
 
@@ -183,15 +225,21 @@ public final class SqlPreparer implements ServerPreparer {
             if (purpose == Purpose.ADOPTION) {
                 adoptionPlan(initial);
                 originals.recordAll(initial, session, deadline);
+                prepareSecurity(initial);
+            } else {
+                verification.end();
             }
             for (int current = 1; current <= stage; current++) {
                 SqlServerState server = SqlServerState.read(session, deadline);
                 if (purpose == Purpose.RELEASE && current == SqlReleasePlan.CHANNEL_STAGE) {
                     online.restoreChannel(server);
                 }
-                for (SqlStep step : purpose == Purpose.ADOPTION
-                        ? new SqlAdoptionPlan(server).steps()
-                        : new SqlReleasePlan(server, originals.read()).steps()) {
+                List<SqlStep> steps = new ArrayList<>(securityPlan(server).steps(purpose));
+                steps.addAll(
+                        purpose == Purpose.ADOPTION
+                                ? new SqlAdoptionPlan(server).steps()
+                                : new SqlReleasePlan(server, originals.read()).steps());
+                for (SqlStep step : steps) {
                     if (step.stage() == current) {
                         online.apply(server, step);
                     }
@@ -206,7 +254,7 @@ public final class SqlPreparer implements ServerPreparer {
         withServer("configuring the server", timeout, (server, session, deadline) -> {
             if (purpose == Purpose.ADOPTION && commands.configureCommand() != null) {
                 originals.recordAll(server, session, deadline);
-                install(managedLines(server), session, deadline);
+                installManaged(server, session, deadline);
                 local.setConfigInstalled(true);
             } else if (purpose == Purpose.RELEASE && originals.read().values().containsKey(SqlOriginals.CONFIG)) {
                 install(new SqlReleasePlan(server, originals.read()).remainingConfigLines(), session, deadline);
@@ -216,18 +264,27 @@ public final class SqlPreparer implements ServerPreparer {
         onChange.run();
     }
 
+    private void installManaged(SqlServerState server, MysqlConnection session, long deadline)
+            throws EngineException, MysqlException {
+        prepareSecurity(server);
+        install(managedLines(server), session, deadline);
+    }
+
     private List<String> managedLines(SqlServerState server) throws EngineException {
-        return new SqlAdoptionPlan(server)
+        List<String> lines = new SqlAdoptionPlan(server)
                 .configLines(server.isOn("log_bin")
                         && !originals
                                 .read()
                                 .get(SqlOriginals.VARIABLE + "log_bin")
                                 .equals("OFF"));
+        lines.addAll(securityPlan(server).configLines());
+        return lines;
     }
 
     /** The managed configuration without the variables that only a restart restores. The server still starts read-only. */
     private List<String> transitionalLines(SqlServerState server) throws EngineException {
         List<String> lines = managedLines(server);
+        lines.removeAll(SqlSecurityPlan.POSSIBLE_LINES);
         for (RequiredSetting setting : RequiredSetting.of(server.dialect())) {
             if (setting.method() != Method.ONLINE && server.variables().containsKey(setting.name())) {
                 lines.removeIf(line -> line.startsWith(setting.name() + "="));
@@ -290,10 +347,11 @@ public final class SqlPreparer implements ServerPreparer {
                 withServer(operation, timeout, (server, session, deadline) -> {
                     originals.recordAll(server, session, deadline);
                     restart.prepare(server, session, resumeReplication);
-                    install(
-                            purpose == Purpose.ADOPTION ? managedLines(server) : transitionalLines(server),
-                            session,
-                            deadline);
+                    if (purpose == Purpose.ADOPTION) {
+                        installManaged(server, session, deadline);
+                    } else {
+                        install(transitionalLines(server), session, deadline);
+                    }
                 });
             }
             if (restart.stop()) {
@@ -306,7 +364,7 @@ public final class SqlPreparer implements ServerPreparer {
             SqlServerState server = SqlServerState.read(session, end);
             if (!isInstalled(managedLines(server))) {
                 // The server is still managed, and may crash as the primary before the release ends.
-                install(managedLines(server), session, end);
+                installManaged(server, session, end);
             }
             if (purpose == Purpose.ADOPTION && !server.isMysql()) {
                 unloggedGtids.add(session.run("SELECT @@global.gtid_slave_pos", end)
@@ -326,7 +384,9 @@ public final class SqlPreparer implements ServerPreparer {
     /** Prevents endless restarts for a setting that a restart does not change. */
     private void verifyRestart(Purpose purpose, SqlServerState server) throws EngineException {
         if (purpose == Purpose.RELEASE) {
-            for (ServerChange change : new SqlReleasePlan(server, originals.read()).restarts()) {
+            List<ServerChange> remaining = new ArrayList<>(new SqlReleasePlan(server, originals.read()).restarts());
+            remaining.addAll(securityPlan(server).restarts(purpose));
+            for (ServerChange change : remaining) {
                 LOG.info(
                         "{} stays {}, because the server's own configuration now sets it",
                         change.setting(),
@@ -343,7 +403,14 @@ public final class SqlPreparer implements ServerPreparer {
     @Override
     public void finishRelease() throws EngineException {
         SqlOriginals stored = originals.read();
+        // The server's own configuration may name the certificate by now.
+        if (stored.hasCertificate()
+                && !stored.get(SqlOriginals.VARIABLE + SqlSecurityPlan.CERTIFICATE)
+                        .equals(ServerCertificateFiles.CERTIFICATE)) {
+            certificateFiles.delete();
+        }
         originals.delete();
+        verification.forget();
         if (stored.get(SqlOriginals.CONFIG).equals(SqlAdoptionPlan.LOG_BIN_LINE)) {
             // The next adoption replaces the file, and must not drop this line.
             originals.put(SqlOriginals.VARIABLE + "log_bin", "OFF");

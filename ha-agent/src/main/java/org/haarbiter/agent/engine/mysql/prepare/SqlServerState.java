@@ -23,6 +23,7 @@ public final class SqlServerState {
     private final SemiSyncPlugins semiSync;
     private final QueryResult channels;
     private final boolean startedFenced;
+    private final boolean defaultFilePriv;
 
     /** The row of the default channel; -1 if the server has no source. */
     private final int channelRow;
@@ -39,6 +40,9 @@ public final class SqlServerState {
                 ? isOn("skip_replica_start")
                 : !results.get(2).variable("READ_ONLY").equals("COMPILE-TIME")
                         && variable("innodb_flush_log_at_trx_commit").equals("3");
+        this.defaultFilePriv = !isMysql()
+                && variable("secure_file_priv").isEmpty()
+                && results.get(2).variable("SECURE_FILE_PRIV").equals("COMPILE-TIME");
         this.channelRow = IntStream.range(0, channels.size())
                 .filter(row -> channelName(row).isEmpty()
                         && !channels.text(row, translate("Source_Host")).isEmpty())
@@ -52,7 +56,7 @@ public final class SqlServerState {
         String channelsSql = SqlDialect.ofVersion(version) == SqlDialect.MYSQL
                 ? "SHOW REPLICA STATUS"
                 : "SHOW ALL SLAVES STATUS;SELECT VARIABLE_NAME, GLOBAL_VALUE_ORIGIN"
-                        + " FROM information_schema.SYSTEM_VARIABLES WHERE VARIABLE_NAME='READ_ONLY'";
+                        + " FROM information_schema.SYSTEM_VARIABLES WHERE VARIABLE_NAME IN ('READ_ONLY','SECURE_FILE_PRIV')";
         return new SqlServerState(version, session.run("SHOW GLOBAL VARIABLES;" + channelsSql, deadlineNanos));
     }
 
@@ -136,6 +140,11 @@ public final class SqlServerState {
     /** True if the server appears to have been started with the arbiter's configuration. */
     boolean startedFenced() {
         return startedFenced;
+    }
+
+    /** True if secure_file_priv is empty, and no option says so. */
+    boolean hasDefaultFilePriv() {
+        return defaultFilePriv;
     }
 
     boolean isReplica() {

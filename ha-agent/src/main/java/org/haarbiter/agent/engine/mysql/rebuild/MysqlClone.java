@@ -215,7 +215,7 @@ public final class MysqlClone {
             // The clients are disconnected, so none sees a released commit succeed.
             session.run("SET GLOBAL " + sourceEnabled + "=0", statementDeadline());
         }
-        ReplicationTls tls = settings.replicationTls();
+        ReplicationTls tls = local.channelTls().current();
         session.run(
                 "SET GLOBAL clone_valid_donor_list=" + SqlLiterals.quote(donor.host() + ":" + donor.port())
                         + ", GLOBAL clone_ssl_ca=" + SqlLiterals.quote(tls.caFile() == null ? "" : tls.caFile()),
@@ -282,7 +282,7 @@ public final class MysqlClone {
 
     /** Runs the clone. Returns when the server has all the data and is exiting, or has exited, to restart with it. */
     private void runClone(MysqlConnection session) throws EngineException, MysqlException {
-        String sslClause = settings.replicationTls().mode() == ReplicationTls.Mode.VERIFIED ? " REQUIRE SSL" : "";
+        String sslClause = local.channelTls().current().mode() == ReplicationTls.Mode.VERIFIED ? " REQUIRE SSL" : "";
         String cloneSql = "CLONE INSTANCE FROM "
                 + SqlLiterals.quote(settings.replication().user()) + "@"
                 + SqlLiterals.quote(donor.host()) + ":" + donor.port() + " IDENTIFIED BY "

@@ -36,8 +36,9 @@ public final class StallResolver implements AutoCloseable {
         this.cloneResolver = new BlockedCloneResolver(
                 local.settings(), local.dialect(), local.connectionReset(), writeResolver, driftDetector);
         this.lockDetector = new GlobalLockDetector(local.dialect().globalLockSql());
-        this.dumpThreadResolver =
-                local.dialect() == SqlDialect.MARIADB ? new StuckDumpThreadResolver(local.settings()) : null;
+        this.dumpThreadResolver = local.dialect() == SqlDialect.MARIADB
+                ? new StuckDumpThreadResolver(local.settings(), local.channelTls())
+                : null;
         this.commitGuard =
                 local.dialect() == SqlDialect.MARIADB ? new StalledCommitGuard(local.connectionReset()) : null;
     }

@@ -3,6 +3,7 @@ package org.haarbiter.agent.engine.mysql.workarounds;
 import java.io.IOException;
 import java.security.GeneralSecurityException;
 import java.util.concurrent.locks.LockSupport;
+import org.haarbiter.agent.engine.mysql.client.ChannelTls;
 import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
@@ -47,6 +48,7 @@ final class StuckDumpThreadResolver {
     private static final long POLL_NANOS = 5_000_000;
 
     private final MysqlSettings settings;
+    private final ChannelTls tls;
     private long nextCheckNanos = System.nanoTime();
 
     /**
@@ -55,7 +57,8 @@ final class StuckDumpThreadResolver {
      */
     private int stuckProbes;
 
-    StuckDumpThreadResolver(MysqlSettings settings) {
+    StuckDumpThreadResolver(MysqlSettings settings, ChannelTls tls) {
+        this.tls = tls;
         this.settings = settings;
     }
 
@@ -105,7 +108,7 @@ final class StuckDumpThreadResolver {
      * require it.
      */
     private SourceTlsVerifier tlsVerifier() throws IOException, GeneralSecurityException {
-        SourceTlsVerifier verifier = SourceTlsVerifier.of(settings.replicationTls(), true);
+        SourceTlsVerifier verifier = SourceTlsVerifier.of(tls.current(), true);
         return verifier.usesTls() ? verifier : SourceTlsVerifier.encryptOnly(true);
     }
 

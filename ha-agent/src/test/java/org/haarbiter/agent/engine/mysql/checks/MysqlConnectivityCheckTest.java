@@ -93,7 +93,7 @@ class MysqlConnectivityCheckTest {
                 new RebuildSettings(directory, null, ServerCommands.NONE, 0, null),
                 false);
         return new MysqlConnectivityCheck(
-                        settings, source.address(), mariadb, System.nanoTime() + TimeUnit.SECONDS.toNanos(10))
+                        settings, tls, source.address(), mariadb, System.nanoTime() + TimeUnit.SECONDS.toNanos(10))
                 .run(null, false);
     }
 
