@@ -7,7 +7,7 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
-import java.util.SortedMap;
+import java.util.NavigableMap;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
@@ -39,7 +39,7 @@ public final class SqlSecurityPlan {
     private static final String NO_FILES_AS_SHOWN = NO_FILES + "/";
 
     /** The variables of the certificate, with the arbiter's values. */
-    static final SortedMap<String, String> TLS_FILES = Collections.unmodifiableSortedMap(new TreeMap<>(Map.of(
+    static final NavigableMap<String, String> TLS_FILES = Collections.unmodifiableNavigableMap(new TreeMap<>(Map.of(
             CERTIFICATE,
             ServerCertificateFiles.CERTIFICATE,
             "ssl_key",
