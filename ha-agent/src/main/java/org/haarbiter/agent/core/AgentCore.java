@@ -464,7 +464,7 @@ public final class AgentCore {
         fencing.setLastRenewalBound(nanos);
     }
 
-    /** Makes a replica of this source reconnect: the source's host name has moved, or the replication account has changed. */
+    /** Makes a replica of this source reconnect: the source's host name has moved, or the account or the TLS options have changed. */
     public void onSourceMoved(HostPort source) {
         reconciler.onSourceMoved(source);
     }

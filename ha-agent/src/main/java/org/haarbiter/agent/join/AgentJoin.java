@@ -91,19 +91,20 @@ final class AgentJoin {
             rejectConflicts(layout, server);
             changes.note("Found " + setup.description() + " on port " + server.port() + ": " + server.unit() + ", user "
                     + server.user() + ", data in " + setup.dataDirectory() + ".");
+            boolean awaitsAcceptance = false;
             if (Files.exists(layout.settings())) {
                 rejoin(client, layout, server);
             } else {
-                install(client, layout, process, setup, server);
+                awaitsAcceptance = install(client, layout, process, setup, server).groupSecret().isEmpty();
             }
             changes.execute("systemctl", "daemon-reload");
             changes.execute("systemctl", "enable", "--now", layout.unit());
             changes.note(
                     options.has("--dry-run")
                             ? "This was a dry run. Nothing was changed."
-                            : "Joined the group " + layout.group()
-                                    + ". A new group is only observed. When all its members have joined, run"
-                                    + " on a master: hactl adopt " + layout.group());
+                            : awaitsAcceptance
+                                    ? "The agent runs, and is ignored until an admin runs on a master: hactl member accept " + layout.group() + " " + member + " --reason ..."
+                                    : "Joined the group " + layout.group() + ". A new group is only observed. When all its members have joined, run" + " on a master: hactl adopt " + layout.group());
         }
     }
 
@@ -155,7 +156,7 @@ final class AgentJoin {
         changes.note("  kept: " + layout.settings() + " and the accounts, from an earlier join");
     }
 
-    private void install(
+    private AgentEnrollment install(
             JoinClient client, AgentLayout layout, ListeningProcess process, ServerSetup setup, JoinedServer server)
             throws IOException, JoinException {
         String host = Objects.requireNonNullElse(options.text("--address"), client.localAddress());
@@ -183,7 +184,10 @@ final class AgentJoin {
         RootHelper.install(layout, server.user(), changes);
         changes.write(layout.dropIn(), dropIn(layout, process, setup));
         // Last, because this file marks the join as complete.
-        changes.writeForGroup(layout.settings(), settings(layout, setup, host, enrollment, server.replicationUser()), process.group());
+        changes.writeForGroup(
+                layout.settings(),
+                settings(layout, setup, host, enrollment, server.replicationUser()), process.group());
+return enrollment;
     }
 
     private static void requireFree(InetAddress address, int port) throws JoinException {
@@ -270,6 +274,7 @@ final class AgentJoin {
     private String settings(
             AgentLayout layout, ServerSetup setup, String host, AgentEnrollment enrollment, String replicationUser) {
         Map<String, Object> server = new LinkedHashMap<>(setup.serverSettings(layout, BACKUP_PORT + portOffset));
+        server.putAll(setup.tlsSettings(host));
         server.put("data-directory", setup.dataDirectory().toString());
         server.put("credentials-file", layout.agentCredentials().toString());
         server.put(ReplicationAccount.MANAGED_KEY, replicationUser);

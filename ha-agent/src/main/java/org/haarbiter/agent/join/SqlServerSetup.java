@@ -189,6 +189,7 @@ final class SqlServerSetup implements ServerSetup {
         settings.put("socket", socket.toString());
         settings.put("tools-directory", toolsDirectory().toString());
         settings.put("manage-events", true);
+        settings.put("replication-tls", "automatic");
         if (dialect == SqlDialect.MARIADB) {
             settings.put("backup-port", backupPort);
         }

@@ -585,6 +585,12 @@ public final class Arbiter {
         return known;
     }
 
+    /** True if the group is being adopted without this name, or these masters have lost it and the name has no signed stamp. */
+    public boolean isOutsider(String group, String member) {
+        GroupTracker tracker = trackers.get(group);
+        return tracker != null && state.group(group) == null && tracker.isOutsider(state, member);
+    }
+
     /** Whether an adopted group could fail over now; null if a report has caused an {@linkplain #takeErrors error}. */
     public @Nullable Readiness readiness(String group, long nowNanos, long timestampMillis) {
         return errorIsolation.runIsolated(group, () -> Readiness.of(snapshot(group, nowNanos, timestampMillis)));

@@ -273,6 +273,13 @@ final class GroupTracker {
                         && settings.stamps().isAuthentic(report));
     }
 
+    /** See {@link Arbiter#isOutsider}. */
+    boolean isOutsider(ClusterState state, String member) {
+        long lastEpoch = state.lastEpochOf(name);
+        return !epochs.provesEpochAbove(lastEpoch, member)
+                && (!isPlanned(state, member) || epochs.provesEpochAbove(lastEpoch, null));
+    }
+
     /** False if an adoption is in progress, and this name was not in the plan that the admin has confirmed. */
     private boolean isPlanned(ClusterState state, String member) {
         Transition transition = adopted == null && settings.stamps().isEnabled() ? state.runningTransition(name) : null;

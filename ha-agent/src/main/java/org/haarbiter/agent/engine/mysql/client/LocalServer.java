@@ -23,6 +23,7 @@ public final class LocalServer {
 
     private final MysqlSettings settings;
     private final SqlDialect dialect;
+    private final ChannelTls channelTls;
     private final SqlProcessLocator locator;
     private final ConnectionReset connectionReset;
     private final ExitHandler exitHandler;
@@ -37,6 +38,7 @@ public final class LocalServer {
         this.settings = settings;
         this.dialect = dialect;
         this.socketAccount = new SocketAccount(settings, dialect, shutdownLock);
+        this.channelTls = new ChannelTls(settings.replicationTls());
         this.locator = new SqlProcessLocator(settings.socket(), settings.dataDirectory());
         this.connectionReset = new ConnectionReset(settings.address());
         this.exitHandler =
@@ -54,6 +56,10 @@ public final class LocalServer {
 
     public SqlDialect dialect() {
         return dialect;
+    }
+
+    public ChannelTls channelTls() {
+        return channelTls;
     }
 
     public SqlProcessLocator locator() {
@@ -116,7 +122,7 @@ public final class LocalServer {
             throws IOException, MysqlException {
         boolean mariadb = dialect == SqlDialect.MARIADB;
         try {
-            SourceTlsVerifier verifier = SourceTlsVerifier.of(settings.replicationTls(), mariadb);
+            SourceTlsVerifier verifier = SourceTlsVerifier.of(channelTls.current(), mariadb);
             try {
                 return TcpSessions.open(server, verifier, account, deadlineNanos);
             } catch (MysqlException e) {
