@@ -8,6 +8,7 @@ usage() {
 usage: make-certs.sh [--dir DIR] [--days N] [--cluster ID] COMMAND
 
   ca                                 Create the CA: ca.crt, and ca.key, which must not be copied to any server.
+                                     Also creates cluster-secret, which only the masters get.
   master NAME HOST...                Issue a master's certificate. NAME is its name in 'masters'. Give each IP address or
                                      host name that its addresses use.
   agent GROUP MEMBER HOST...         Issue an agent's certificate. Give the hosts of its 'agent-address' and 'address'.
@@ -135,6 +136,7 @@ case ${1-} in
             -out "$dir/ca.crt"
         chmod 600 "$dir/ca.key"
         chmod 644 "$dir/ca.crt"
+        [[ -e $dir/cluster-secret ]] || (umask 077 && openssl rand -hex 32 >"$dir/cluster-secret")
         cat <<NEXT
 Created the CA $dir/ca.crt. Next:
   - Run '$0 --dir $dir master NAME HOST' for each master, 'agent GROUP MEMBER HOST' for each
@@ -150,7 +152,8 @@ NEXT
         names=$(hosts "${@:3}")
         issue "master-$2" "/CN=$2" "URI:ha-arbiter://$cluster/master/$2$names" serverAuth,clientAuth
         cat <<NEXT
-Next: copy the files to the master's host, make the key readable only by the user that runs ha-master, and set:
+Next: copy the files and cluster-secret to one directory on the master's host, make the key and the secret readable only by the user that
+runs ha-master, and set:
   tls: {certificate: .../master-$2.crt, key: .../master-$2.key, ca: .../ca.crt, revoked-serials-file: .../revoked-serials}
 NEXT
         ;;

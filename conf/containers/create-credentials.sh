@@ -39,6 +39,7 @@ for number in 1 2 3; do
 done
 certs token admin admin | tail -n 1 >"$work/tokens"
 put tokens masters/tokens
+put cluster-secret masters/cluster-secret
 put admin.token admin/admin.token
 for volume in members masters admin; do
   put revoked-serials "$volume/revoked-serials" 644

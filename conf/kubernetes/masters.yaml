@@ -78,7 +78,7 @@ spec:
             - bash
             - -ec
             - |
-              install -m 0600 /run/secret/{ca.crt,tokens} /run/credentials
+              install -m 0600 /run/secret/{ca.crt,cluster-secret,tokens} /run/credentials
               for type in crt key; do install -m 0600 "/run/secret/master-$HOSTNAME.$type" "/run/credentials/$HOSTNAME.$type"; done
           securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
           volumeMounts:

@@ -95,7 +95,9 @@ final class AgentJoin {
             if (Files.exists(layout.settings())) {
                 rejoin(client, layout, server);
             } else {
-                awaitsAcceptance = install(client, layout, process, setup, server).groupSecret().isEmpty();
+                awaitsAcceptance = install(client, layout, process, setup, server)
+                        .groupSecret()
+                        .isEmpty();
             }
             changes.execute("systemctl", "daemon-reload");
             changes.execute("systemctl", "enable", "--now", layout.unit());
@@ -103,8 +105,11 @@ final class AgentJoin {
                     options.has("--dry-run")
                             ? "This was a dry run. Nothing was changed."
                             : awaitsAcceptance
-                                    ? "The agent runs, and is ignored until an admin runs on a master: hactl member accept " + layout.group() + " " + member + " --reason ..."
-                                    : "Joined the group " + layout.group() + ". A new group is only observed. When all its members have joined, run" + " on a master: hactl adopt " + layout.group());
+                                    ? "The agent runs, and is ignored until an admin runs on a master: hactl member accept "
+                                            + layout.group() + " " + member + " --reason ..."
+                                    : "Joined the group " + layout.group()
+                                            + ". A new group is only observed. When all its members have joined, run"
+                                            + " on a master: hactl adopt " + layout.group());
         }
     }
 
@@ -186,8 +191,9 @@ final class AgentJoin {
         // Last, because this file marks the join as complete.
         changes.writeForGroup(
                 layout.settings(),
-                settings(layout, setup, host, enrollment, server.replicationUser()), process.group());
-return enrollment;
+                settings(layout, setup, host, enrollment, server.replicationUser()),
+                process.group());
+        return enrollment;
     }
 
     private static void requireFree(InetAddress address, int port) throws JoinException {

@@ -336,9 +336,6 @@ public final class MasterNode implements AutoCloseable {
         }
         Path file = tls.key().resolveSibling(CertificateAuthority.SECRET_FILE);
         if (Files.notExists(file)) {
-            LOG.warn(
-                    "{} does not exist: after a restore, each group that has changed since the backup will wait for an operator, and a compromised replica can have its primary fenced",
-                    file);
             return StampAuthenticator.WITHOUT_SECRET;
         }
         String secret = OwnerOnlyFile.read(file).strip();
@@ -428,6 +425,16 @@ public final class MasterNode implements AutoCloseable {
             return Authorizer.of(tls.rules(), new TreeMap<>(), null, false, hosts);
         }
         return Authorizer.allowAll(hosts);
+    }
+
+    private @Nullable Problem secretProblem() {
+        return ruleSettings.stamps().isEnabled()
+                        && ruleSettings.stamps().secretId().isEmpty()
+                ? Problem.warning(
+                        ProblemCode.TLS_SETTINGS_WEAK,
+                        "This master has no file cluster-secret beside its key. A compromised replica can have its primary fenced, and after a restore each group that has changed waits for an operator.",
+                        "Give all masters the same one, and restart them (docs/how-to/security.md).")
+                : null;
     }
 
     private @Nullable Problem plaintextProblem() {
@@ -566,6 +573,7 @@ public final class MasterNode implements AutoCloseable {
                         audit.problem(),
                         authorizer.problem(),
                         plaintextProblem(),
+                        secretProblem(),
                         descriptors.problem(),
                         log.diskProblem(),
                         caProblem(),
@@ -600,6 +608,7 @@ public final class MasterNode implements AutoCloseable {
         CertificateReloader reloader = certReloader;
         return Stream.of(
                         plaintextProblem(),
+                        secretProblem(),
                         log.diskProblem(),
                         caProblem(),
                         descriptors.problem(),

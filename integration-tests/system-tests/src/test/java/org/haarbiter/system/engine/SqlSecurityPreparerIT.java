@@ -201,7 +201,7 @@ class SqlSecurityPreparerIT {
                     defaults.dataDirectory(),
                     defaults.agent(),
                     defaults.credentialsFile(),
-                    defaults.replication(),
+                    defaults.replicationAccount(),
                     new ReplicationTls(ReplicationTls.Mode.AUTOMATIC, null),
                     null,
                     defaults.timeouts(),
