@@ -37,6 +37,7 @@ import org.haarbiter.common.protocol.JoinResponse;
 import org.haarbiter.common.protocol.MasterAddressesMessage;
 import org.haarbiter.common.settings.OwnerOnlyFile;
 import org.haarbiter.common.settings.SettingsException;
+import org.haarbiter.common.time.Ticker;
 import org.haarbiter.common.tls.CertificateNames;
 import org.haarbiter.common.tls.KeyIds;
 import org.haarbiter.common.tls.Pem;
@@ -46,6 +47,7 @@ import org.haarbiter.master.core.enrollment.Enrollments;
 import org.haarbiter.master.core.enrollment.Enrollments.Holder;
 import org.haarbiter.master.core.enrollment.Enrollments.Token;
 import org.haarbiter.master.core.enrollment.GroupPassword;
+import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.EnrollmentEntries;
 import org.haarbiter.master.core.state.Group;
@@ -253,9 +255,22 @@ public final class EnrollmentService {
 
     /** Starts the next step of each rotation that is ready for it. Leader only. */
     void advancePasswords() throws JoinRejectedException {
-        for (String group : state().passwords().keySet()) {
-            if (PasswordEntries.advanced(loop.state(), group) != null) {
-                await(loop.commit(millis -> new PasswordEntries.PasswordAdvanced(group, millis)));
+        ClusterState current = loop.state();
+        for (Map.Entry<String, GroupPassword> entry :
+                current.enrollments().passwords().entrySet()) {
+            String group = entry.getKey();
+            if (entry.getValue().step() == PasswordTask.Step.DROP || current.group(group) == null) {
+                continue;
+            }
+            List<String> down = await(loop.queryLowPriority(arbiter -> {
+                GroupSnapshot snapshot = arbiter.snapshot(
+                        group, Ticker.SYSTEM.nanos(), ca.clock().millis());
+                return PasswordEntries.requiredMembers(arbiter.state(), group).stream()
+                        .filter(member -> snapshot.runningReport(member) == null)
+                        .toList();
+            }));
+            if (PasswordEntries.advanced(loop.state(), group, down) != null) {
+                await(loop.commit(millis -> new PasswordEntries.PasswordAdvanced(group, down, millis)));
             }
         }
     }

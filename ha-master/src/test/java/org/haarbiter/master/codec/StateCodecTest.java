@@ -426,11 +426,10 @@ class StateCodecTest {
         entries.add(new EnrollmentEntries.RosterChanged(List.of(), 19));
         entries.add(new EnrollmentEntries.CertificateRevoked("key", "master m", "me", "lost", 19));
         entries.add(new PasswordEntries.PasswordCreated("g", 4, "me", "leaked", 19));
-        entries.add(new PasswordEntries.PasswordConfirmed(
-                "g", "a", new GroupPassword.Progress(5, PasswordTask.Step.CREATE), 19));
+
         entries.add(new PasswordEntries.PasswordConfirmed(
                 "g", "b", new GroupPassword.Progress(5, PasswordTask.Step.CREATE), 19));
-        entries.add(new PasswordEntries.PasswordAdvanced("g", 19));
+        entries.add(new PasswordEntries.PasswordAdvanced("g", List.of("a"), 19));
         return entries;
     }
 

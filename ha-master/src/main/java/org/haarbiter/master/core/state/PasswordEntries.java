@@ -65,12 +65,20 @@ public final class PasswordEntries {
         }
     }
 
-    /** The leader has found that a rotation can continue. That is checked again, because it holds no lock. */
+    /**
+     * The leader has found that a rotation can continue. That is checked again, because it holds no lock.
+     *
+     * @param down the members that are not known to run
+     */
     @LogEntry.Kind("password-advanced")
-    public record PasswordAdvanced(String groupName, long timestampMillis) implements AtAnyEpoch {
+    public record PasswordAdvanced(String groupName, List<String> down, long timestampMillis) implements AtAnyEpoch {
+        public PasswordAdvanced {
+            down = List.copyOf(down);
+        }
+
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
-            GroupPassword next = advanced(state, groupName);
+            GroupPassword next = advanced(state, groupName, down);
             if (next == null) {
                 return state;
             }
@@ -90,16 +98,25 @@ public final class PasswordEntries {
         }
     }
 
-    /** The group's password with its next step or turn; null if none is due. */
-    public static @Nullable GroupPassword advanced(ClusterState state, String group) {
-        GroupPassword password = state.enrollments().passwords().get(group);
-        return password == null || password.step() == Step.DROP
-                ? null
-                : password.advance(requiredMembers(state, group));
+    /**
+     * The group's password with its next step or turn; null if none is due. Replicas that are down catch up later, unless
+     * commits need one of them: its server may still replicate with the old account.
+     */
+    public static @Nullable GroupPassword advanced(ClusterState state, String groupName, List<String> down) {
+        GroupPassword password = state.enrollments().passwords().get(groupName);
+        Group group = state.group(groupName);
+        if (password == null || group == null) {
+            return null;
+        }
+        List<String> required = requiredMembers(state, groupName);
+        List<String> running = required.stream()
+                .filter(member -> !down.contains(member) || member.equals(group.primary()))
+                .toList();
+        return password.advance(running.size() > group.requiredAcks() ? running : required);
     }
 
     /**
-     * The members that a rotation waits for, in name order: the primary and the replicas that are in sync, unless their keys are
+     * The members that a rotation may wait for, in name order: the primary and the replicas that are in sync, unless their keys are
      * revoked. No commit depends on the others, which catch up when they return. Empty unless the group is adopted.
      */
     public static List<String> requiredMembers(ClusterState state, String groupName) {

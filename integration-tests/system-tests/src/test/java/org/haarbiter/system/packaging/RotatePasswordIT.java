@@ -195,8 +195,9 @@ class RotatePasswordIT {
         private String rotate() throws Exception {
             CommandOutput result =
                     hosts.host(3).run("hactl group rotate-password " + group + " --reason test --wait-timeout 50");
-            System.out.println(
-                    result.combined() + hosts.host(3).run("hactl check").combined());
+            String problems = hosts.host(3).run("hactl check").combined();
+            System.out.println(result.combined() + problems);
+            assertThat(problems).doesNotContain("ha_repl", "ha_agent");
             assertThat(result.exitCode()).as(result.combined()).isZero();
             return result.combined();
         }
