@@ -118,7 +118,15 @@ final class AgentJoin {
             throw new JoinException(
                     "This command needs systemd and " + AgentLayout.PROGRAM + " (package ha-arbiter-agent).");
         }
-        return process.unit(options.text("--unit"));
+        String unit = process.unit(options.text("--unit"));
+        String groups = HostChanges.run("id", "--groups", "--name", "--", process.user()) + " "
+                + HostChanges.unitProperty(unit, "Group");
+        String user = HostChanges.unitProperty(unit, "User");
+        process.requireCredentialsOf(
+                unit,
+                user.isEmpty() ? "" : HostChanges.run("id", "--user", "--name", "--", user),
+                List.of(groups.strip().split("\\s+", -1)));
+        return unit;
     }
 
     private static void rejectConflicts(AgentLayout layout, JoinedServer server) throws IOException, JoinException {
@@ -154,7 +162,9 @@ final class AgentJoin {
             }
         }
         Path ca = new TlsDirectory(layout.tlsDirectory()).ca();
-        if (Files.exists(ca) && !client.hasCa(Files.readString(ca))) {
+        if (Files.exists(ca)
+                && !client.hasCa(
+                        HostChanges.runAs(server.user(), "timeout", "10", "head", "--bytes=1M", "--", ca.toString()))) {
             throw new JoinException("This server has joined another arbiter cluster. Run 'ha-agent leave' first.");
         }
         enroll(client, layout, server, String.valueOf(settings.get("member")), host);

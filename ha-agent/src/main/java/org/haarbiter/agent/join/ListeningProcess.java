@@ -20,8 +20,16 @@ import org.jspecify.annotations.Nullable;
  * @param arguments the command line, beginning with the program; Redis replaces it with a title
  * @param unixSockets the paths on which it listens
  * @param addresses the TCP addresses on which it listens
+ * @param user its effective user when it was read; see {@link #requireCredentialsOf}
+ * @param group its effective group at that time
  */
-record ListeningProcess(int pid, List<String> arguments, List<Path> unixSockets, List<InetSocketAddress> addresses) {
+record ListeningProcess(
+        int pid,
+        List<String> arguments,
+        List<Path> unixSockets,
+        List<InetSocketAddress> addresses,
+        String user,
+        String group) {
     private static final Pattern SERVICE =
             Pattern.compile("/system\\.slice/(?:[^/\n]+\\.slice/)*([^/\n]+\\.service)$", Pattern.MULTILINE);
 
@@ -38,8 +46,14 @@ record ListeningProcess(int pid, List<String> arguments, List<Path> unixSockets,
                 .filter(listener -> inodes.contains(listener.inode()))
                 .map(SocketTable.TcpListener::address)
                 .toList();
+        PosixFileAttributes owner = Files.readAttributes(proc(pid, ""), PosixFileAttributes.class);
         return new ListeningProcess(
-                pid, List.of(Files.readString(proc(pid, "cmdline")).split("\0", -1)), unixSockets, addresses);
+                pid,
+                List.of(Files.readString(proc(pid, "cmdline")).split("\0", -1)),
+                unixSockets,
+                addresses,
+                owner.owner().getName(),
+                owner.group().getName());
     }
 
     private static Path proc(int pid, String name) {
@@ -71,12 +85,26 @@ record ListeningProcess(int pid, List<String> arguments, List<Path> unixSockets,
                 .orElse(null);
     }
 
-    String user() throws IOException {
-        return Files.getOwner(proc(pid, "")).getName();
+    /**
+     * Throws unless the unit could have given the process its user and group. The agent gets both, and a hostile server can borrow
+     * others by executing a setuid or setgid program.
+     *
+     * @param unitUser the unit's {@code User}; empty if the server changes its user itself
+     * @param allowedGroups the unit's {@code Group}, and the groups of that user
+     */
+    void requireCredentialsOf(String unit, String unitUser, List<String> allowedGroups) throws JoinException {
+        if (unitUser.isEmpty() ? user.equals("root") : !unitUser.equals(user)) {
+            throw new JoinException(
+                    this + " runs as " + user + " (must be the user that " + unit + " names with User=).");
+        }
+        if (!allowedGroups.contains(group)) {
+            throw new JoinException(
+                    this + " runs with the group " + group + " (must be one of " + allowedGroups + ").");
+        }
     }
 
     /** Any local user can take a stopped server's name and port, and would be sent the administrator's password. */
-    void requireUser(String expected) throws IOException, JoinException {
+    void requireUser(String expected) throws JoinException {
         if (!user().equals(expected)) {
             throw new JoinException(
                     this + " runs as " + user() + " (must be " + expected + ", like the server that has joined).");
@@ -91,12 +119,6 @@ record ListeningProcess(int pid, List<String> arguments, List<Path> unixSockets,
             throw new JoinException(
                     "--unit must name the server's service, but " + this + " is not part of " + unit + ".");
         }
-    }
-
-    String group() throws IOException {
-        return Files.readAttributes(proc(pid, ""), PosixFileAttributes.class)
-                .group()
-                .getName();
     }
 
     /**

@@ -13,12 +13,31 @@ import java.nio.file.attribute.PosixFileAttributes;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import org.haarbiter.agent.engine.redis.RedisAdminSession;
+import org.haarbiter.common.join.JoinException;
 import org.haarbiter.common.model.HostPort;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A join selects exactly one server, or explains why it cannot. */
 class ServerSetupsTest {
+    @Test
+    void processMustHaveTheCredentialsOfItsUnit() throws JoinException {
+        List<String> groups = List.of("mysql");
+        runningAs("mysql", "mysql").requireCredentialsOf("db.service", "mysql", groups);
+        runningAs("mysql", "mysql").requireCredentialsOf("db.service", "", groups);
+
+        for (String unitUser : List.of("mysql", "")) {
+            assertThatThrownBy(() -> runningAs("root", "mysql").requireCredentialsOf("db.service", unitUser, groups))
+                    .hasMessageContaining("runs as root");
+        }
+        assertThatThrownBy(() -> runningAs("mysql", "shadow").requireCredentialsOf("db.service", "mysql", groups))
+                .hasMessageContaining("the group shadow");
+    }
+
+    private static ListeningProcess runningAs(String user, String group) {
+        return new ListeningProcess(1, List.of("mariadbd"), List.of(), List.of(), user, group);
+    }
+
     @Test
     void rejectsAProcessOfAnotherUser() throws Exception {
         ListeningProcess self = server((int) ProcessHandle.current().pid(), 3306);
@@ -93,7 +112,8 @@ class ServerSetupsTest {
     }
 
     private static ListeningProcess withArguments(String argument) {
-        return new ListeningProcess(1, List.of("mysqld", argument), List.of(), List.of(new InetSocketAddress(3306)));
+        return new ListeningProcess(
+                1, List.of("mysqld", argument), List.of(), List.of(new InetSocketAddress(3306)), "mysql", "mysql");
     }
 
     @Test
@@ -144,6 +164,12 @@ class ServerSetupsTest {
     }
 
     private static ListeningProcess server(int pid, int port) {
-        return new ListeningProcess(pid, List.of("mariadbd"), List.of(), List.of(new InetSocketAddress(port)));
+        return new ListeningProcess(
+                pid,
+                List.of("mariadbd"),
+                List.of(),
+                List.of(new InetSocketAddress(port)),
+                System.getProperty("user.name"),
+                "mysql");
     }
 }

@@ -30,11 +30,6 @@ public final class KeyIds {
         return chain.stream().map(certificate -> of(certificate.getPublicKey())).toList();
     }
 
-    /** True if the text has the form of a key ID. */
-    public static boolean isValid(String text) {
-        return text.matches("[0-9a-f]{" + ID_DIGITS + "}");
-    }
-
     /** A new serial number for a certificate of this key. */
     public static BigInteger newSerial(PublicKey key) {
         return new BigInteger(of(key), 16).shiftLeft(RANDOM_BITS).or(new BigInteger(RANDOM_BITS, new SecureRandom()));

@@ -9,7 +9,6 @@ import java.time.Instant;
 import java.util.Base64;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
@@ -44,7 +43,7 @@ public final class CaMaintenance implements AutoCloseable {
     private static final int ROSTER_INTERVAL_MILLIS = 200;
     private static final int REGISTER_INTERVAL_MILLIS = 500;
     private static final int RENEW_INTERVAL_MILLIS = 5_000;
-    private static final int MAX_REVOCATIONS_PER_REQUEST = 100;
+
     private static final Duration INTERMEDIATE_RETRY = Duration.ofHours(1);
     /** The root key may be offline on purpose, so an intermediate is reported only late in its lifetime. */
     private static final double INTERMEDIATE_WARNING_SHARE = 0.8;
@@ -120,6 +119,8 @@ public final class CaMaintenance implements AutoCloseable {
     private void updateRoster() throws IOException, JoinRejectedException {
         ca.files().update(service.state().roster());
         if (self.raft().equals(log.leader()) && service.isLeading()) {
+            // A restored log lacks the revocations after its backup. The file never loses one.
+            service.restoreRevocations(name, ca.files().roster().revokedKeys());
             service.reconcileRoster();
             service.advancePasswords();
         }
@@ -132,18 +133,10 @@ public final class CaMaintenance implements AutoCloseable {
         }
         Holder holder = EnrollmentService.holder("", name, ca.intermediate(), self.hosts(), self);
         JoinRequest.Builder request = JoinRequest.newBuilder().setAddresses(EnrollmentService.toMessage(self));
-        // A restored log lacks the revocations after its backup. The file never loses one.
-        Set<String> logged = service.state().roster().revokedKeys();
-        ca.files().roster().revokedKeys().stream()
-                .filter(key -> !logged.contains(key))
-                .limit(MAX_REVOCATIONS_PER_REQUEST)
-                .forEach(request::addRevokedKeys);
         if (Files.exists(ca.initialTokenFile())) {
             request.setInitialToken(
                     InitialTokenMessage.parseFrom(Base64.getDecoder().decode(Files.readString(ca.initialTokenFile()))));
-        } else if (service.isRecorded(holder)
-                && !service.state().isJoining(holder)
-                && request.getRevokedKeysCount() == 0) {
+        } else if (service.isRecorded(holder) && !service.state().isJoining(holder)) {
             return;
         }
         call(JoinRoute.REGISTER, request);

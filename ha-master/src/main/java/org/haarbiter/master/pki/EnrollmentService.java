@@ -185,9 +185,13 @@ public final class EnrollmentService {
         return holder != null && !state().isRevoked(holder) && (adopted == null || adopted.isAccepted(member));
     }
 
+    private boolean isOutsider(String group, String member) throws JoinRejectedException {
+        return await(loop.queryLowPriority(arbiter -> arbiter.isOutsider(group, member)));
+    }
+
     private JoinResponse.Builder withGroupSecret(JoinResponse.Builder response, String group, String member)
             throws GeneralSecurityException, JoinRejectedException {
-        if (await(loop.queryLowPriority(arbiter -> arbiter.isOutsider(group, member)))) {
+        if (isOutsider(group, member)) {
             return response;
         }
         // In this order, so that an agent that was revoked before a rotation cannot get the new password.
@@ -340,8 +344,13 @@ public final class EnrollmentService {
     }
 
     /** The server gets the hosts of its agent's certificate, and is revoked with that certificate. */
-    JoinResponse.Builder certifyDatabase(String group, X509Certificate agent, JoinRequest request)
+    JoinResponse.Builder certifyDatabase(String group, String member, X509Certificate agent, JoinRequest request)
             throws JoinRejectedException, IOException, GeneralSecurityException {
+        // A clone verifies only the CA, so any certificate from it could pose as a donor.
+        require(
+                mayHaveGroupSecret(group, member) && !isOutsider(group, member),
+                403,
+                member + " is not an accepted member of " + group);
         DatabaseCertificateAuthority databaseCa = new DatabaseCertificateAuthority(ca, group);
         Enrollments known = state();
         Set<String> revoked = new TreeSet<>(known.roster().revokedKeys());
@@ -383,8 +392,7 @@ public final class EnrollmentService {
                 403,
                 "another master has issued the intermediate CA of " + name
                         + ", and no token has enrolled it; stop it, remove it if it is a voter, move its settings and state directory away, and run 'ha-master join' again");
-        // First, because the log may still have a revoked key under this name.
-        restoreRevocations(name, request.getRevokedKeysList());
+
         MasterAddresses addresses = addresses(request);
         Holder master = holder("", name, intermediate, addresses.hosts(), addresses);
         record(master, "", source);
@@ -409,9 +417,11 @@ public final class EnrollmentService {
         return JoinResponse.newBuilder();
     }
 
-    /** Only a master may report these: an agent could otherwise revoke every other host. */
-    private synchronized void restoreRevocations(String master, List<String> keys) throws JoinRejectedException {
-        require(keys.stream().allMatch(KeyIds::isValid), 400, "revoked keys: " + keys + " (must be key IDs)");
+    /**
+     * Returns the revocations in this master's roster file to a restored log. Leader only, and from no other host: a revocation is
+     * irreversible, so a stolen key of a removed master could lock out every voter.
+     */
+    synchronized void restoreRevocations(String master, Set<String> keys) throws JoinRejectedException {
         for (String key : keys) {
             if (!state().roster().revokedKeys().contains(key)) {
                 String holder = state().holders().values().stream()

@@ -199,9 +199,12 @@ public final class JoinServer implements AutoCloseable {
             case CERTIFY_DATABASE -> {
                 X509Certificate leaf =
                         peerChain(http, tls.rules().anyClusterAgent()).get(0);
-                String group = identity(leaf).group(1);
+                Matcher agent = identity(leaf);
                 requireLeader();
-                yield throttled(http, group, () -> service.certifyDatabase(group, leaf, request));
+                yield throttled(
+                        http,
+                        agent.group(1),
+                        () -> service.certifyDatabase(agent.group(1), agent.group(2), leaf, request));
             }
             case RENEW_INTERMEDIATE -> {
                 List<X509Certificate> chain = peerChain(http, tls.anyMaster());

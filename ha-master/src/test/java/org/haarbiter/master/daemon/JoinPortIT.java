@@ -346,15 +346,7 @@ class JoinPortIT {
     @Test
     void revocationsInAMastersRosterFileReturnToTheLog() throws Exception {
         enroll(token, "stolen", "stolen");
-        enroll(token, "a", "a");
         String stolen = KeyIds.of(files("stolen").keyPair(files("stolen").key()).getPublic());
-        JoinRequest.Builder claim = signed("a").addRevokedKeys(stolen);
-        for (JoinRoute route : JoinRoute.values()) {
-            send(JoinTransport.of(tls("a")), route, claim);
-        }
-        assertThat(master.node.loop().state().enrollments().roster().revokedKeys())
-                .as("after an agent's claim")
-                .doesNotContain(stolen);
 
         // The file is ahead of the log, as after a restore.
         Files.writeString(master.ca.files().rosterFile(), "revoked," + stolen + "\n", StandardOpenOption.APPEND);

@@ -111,7 +111,7 @@ class ConsoleCommandsIT {
                     CERT_VALIDITY);
             masters.start(i, """
         timing: {profile: normal, heartbeat-timeout-millis: 3000, lease-millis: 10000}
-        adoption-delay-millis: 1000
+        adoption-delay-millis: 5000
         %s
         access: {tokens-file: %s}
         console: {address: "%s", links: {Runbook: "https://wiki.test/{group}"}}

@@ -155,6 +155,9 @@ class MasterJoinIT {
                         .contains("STAMP_NOT_VERIFIED", "member accept orders db24", "member accept orders db25")
                         .doesNotContain("LOG_BEHIND_AGENTS"));
         assertThatThrownBy(() -> enroll(26, 1, stolen)).hasMessageContaining("is used up");
+        assertThat(Objects.requireNonNull(enrollments.get(24)).groupSecret())
+                .as("the replication password of a new name")
+                .isEmpty();
         awaitWrite(21);
 
         hactl("token revoke " + token(stolen).id() + " --reason stolen");
