@@ -178,6 +178,8 @@ class RotatePasswordIT {
             }
             checkWrites(TutorialHosts.ALL);
 
+            // A member that has just been rebuilt does not count for a lossless failover at once.
+            hosts.await(3, "hactl check | grep -E '^" + group + " +(ok|warning) +db-., db-.'");
             run(primary, "systemctl kill --signal=KILL " + unit);
             List<Integer> survivors = new ArrayList<>(TutorialHosts.ALL);
             survivors.remove(Integer.valueOf(primary));
