@@ -181,6 +181,7 @@ class RotatePasswordIT {
             // A member that has just been rebuilt does not count for a lossless failover at once.
             hosts.await(3, "hactl check | grep -E '^" + group + " +(ok|warning) +db-., db-.'");
             run(primary, "systemctl kill --signal=KILL " + unit);
+            System.out.println(hosts.host(3).run("hactl why " + group).combined());
             List<Integer> survivors = new ArrayList<>(TutorialHosts.ALL);
             survivors.remove(Integer.valueOf(primary));
             hosts.await(3, survivors.stream().map(n -> health(n, "primary")).collect(Collectors.joining(" || ")));
