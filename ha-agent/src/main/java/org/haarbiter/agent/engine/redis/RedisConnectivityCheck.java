@@ -38,7 +38,7 @@ final class RedisConnectivityCheck {
     }
 
     /** The local replication credentials; an empty user means the default account. */
-    private record Account(String user, String password, boolean tls) {
+    record Account(String user, String password, boolean tls) {
         String name() {
             return user.isEmpty() ? "default" : user;
         }
@@ -65,6 +65,12 @@ final class RedisConnectivityCheck {
             LOG.debug("cannot read the local replication credentials", e);
             return null;
         }
+        return run(account, ownRunId);
+    }
+
+    /** As {@link #run(String)}, with these credentials. */
+    @Nullable
+    ConnectivityFailure run(Account account, String ownRunId) {
         if (account.tls() && !connections.hasTls()) {
             return null;
         }

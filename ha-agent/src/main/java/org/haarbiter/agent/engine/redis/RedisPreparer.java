@@ -12,8 +12,10 @@ import java.util.TreeMap;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.haarbiter.agent.engine.EngineException;
+import org.haarbiter.agent.engine.ReplicationAccount;
 import org.haarbiter.agent.engine.ServerPreparer;
 import org.haarbiter.agent.engine.disk.OriginalSettings;
+import org.haarbiter.common.model.ConnectivityFailure;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ServerChange;
@@ -27,6 +29,7 @@ import org.slf4j.LoggerFactory;
 final class RedisPreparer implements ServerPreparer {
     private static final Logger LOG = LoggerFactory.getLogger(RedisPreparer.class);
 
+    private static final long LOGIN_TIMEOUT_NANOS = 2_000_000_000L;
     private static final String REPLICA_OF = "replicaof";
     private static final String MIN_REPLICAS = "min-replicas-to-write";
     private static final List<String> REPLICATION_ACCOUNT = List.of("masteruser", "masterauth");
@@ -36,7 +39,7 @@ final class RedisPreparer implements ServerPreparer {
             List.of(REPLICA_OF, MIN_REPLICAS, "min-replicas-max-lag", "repl-ping-replica-period", "replica-read-only");
 
     private static final String[] CONFIG_GET = Stream.of(
-                    List.of("CONFIG", "GET", "requirepass"),
+                    List.of("CONFIG", "GET", "requirepass", "tls-replication"),
                     ROLE_SETTINGS,
                     REPLICATION_ACCOUNT,
                     RedisAdoptionPlan.SETTINGS)
@@ -166,17 +169,13 @@ final class RedisPreparer implements ServerPreparer {
 
     private List<ServerChange> planRelease(State state, long deadline) throws EngineException {
         List<ServerChange> changes = new ArrayList<>();
-        valuesToRestore(state)
-                .forEach((name, value) -> changes.add(
-                        name.equals("masterauth")
-                                ? new ServerChange(
-                                        name,
-                                        "(hidden)",
-                                        value.isEmpty() ? "" : "(the former password)",
-                                        Method.ONLINE,
-                                        1,
-                                        "")
-                                : new ServerChange(name, state.value(name), value, Method.ONLINE, 1, "")));
+        Map<String, String> values = valuesToRestore(state);
+        requireWorkingAccount(state, values, deadline);
+        values.forEach((name, value) -> changes.add(
+                name.equals("masterauth")
+                        ? new ServerChange(
+                                name, "(hidden)", value.isEmpty() ? "" : "(the former password)", Method.ONLINE, 1, "")
+                        : new ServerChange(name, state.value(name), value, Method.ONLINE, 1, "")));
         if (state.source().isEmpty()) {
             changes.addAll(sentinels.planRelease(deadline));
         }
@@ -192,6 +191,39 @@ final class RedisPreparer implements ServerPreparer {
         return changes;
     }
 
+    /**
+     * The managed account hides that a replica has no working one of its own. Its link would survive the release, and
+     * fail at the next reconnect. Keeping the managed account is no option: it exists only in the source's memory.
+     */
+    private void requireWorkingAccount(State state, Map<String, String> values, long deadline) throws EngineException {
+        if (!hasManagedAccount(state)
+                || state.source().isEmpty()
+                || state.source().equals(RedisAdoptionPlan.FENCED)) {
+            return;
+        }
+        RedisConnectivityCheck.Account restored = new RedisConnectivityCheck.Account(
+                values.getOrDefault("masteruser", state.value("masteruser")),
+                values.getOrDefault("masterauth", state.value("masterauth")),
+                state.value("tls-replication").equals("yes"));
+        // A source that is down must not prevent a release.
+        long checkDeadline = System.nanoTime() + Math.min(LOGIN_TIMEOUT_NANOS, (deadline - System.nanoTime()) / 2);
+        ConnectivityFailure failure = new RedisConnectivityCheck(
+                        settings, connections, address(state.source()), checkDeadline)
+                .run(restored, "");
+        if (failure != null && failure.rejected()) {
+            throw new EngineException(
+                    "The server's own replication account (" + restored.name() + ") cannot replicate from "
+                            + address(state.source())
+                            + ". Run CONFIG SET masteruser NAME masterauth PASSWORD with one that can,"
+                            + " and write both into the configuration file.");
+        }
+    }
+
+    private boolean hasManagedAccount(State state) {
+        ReplicationAccount account = settings.replicationAccount();
+        return account != null && account.generationOf(state.value("masteruser")) >= 0;
+    }
+
     private Map<String, String> valuesToRestore(State state) throws EngineException {
         Map<String, String> values = originals.read();
         String source = values.getOrDefault(REPLICA_OF, "");
@@ -201,6 +233,10 @@ final class RedisPreparer implements ServerPreparer {
                 && !settings.managesReplicationAccount()
                 && values.getOrDefault("masterauth", "").isEmpty()) {
             // The server had no replication account, and needs one now.
+            REPLICATION_ACCOUNT.forEach(values::remove);
+        }
+        if (settings.managesReplicationAccount() && !hasManagedAccount(state)) {
+            // The account is still the original, or an operator has set it since.
             REPLICATION_ACCOUNT.forEach(values::remove);
         }
         if (state.source().equals(RedisAdoptionPlan.FENCED)) {

@@ -30,6 +30,7 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.ServerChange;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.settings.Credentials;
+import org.haarbiter.common.tls.TlsDirectory;
 import org.haarbiter.testkit.Host;
 import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.RedisServer;
@@ -101,13 +102,17 @@ class RedisPreparerIT {
 
     /** Each engine uses the same state directory, like an agent that has restarted. */
     private Engine engine(SentinelAccess access, @Nullable String configureCommand) {
+        return engine(access, configureCommand, ReplicationAccount.of(new Credentials("other", "other-secret")));
+    }
+
+    private Engine engine(SentinelAccess access, @Nullable String configureCommand, ReplicationAccount account) {
         Engine engine = new RedisEngine(new RedisSettings(
                 address(1),
                 null,
                 null,
                 new Credentials(TestAccount.AGENT.user(), TestAccount.AGENT.password()),
                 "agent.yaml",
-                ReplicationAccount.of(new Credentials("other", "other-secret")),
+                account,
                 Map.of(),
                 null,
                 new ServerTimeouts(10_000, 10_000, 10_000, 2),
@@ -203,6 +208,31 @@ class RedisPreparerIT {
         expected.putAll(Map.of("replicaof", source, "slaveof", source, "repl-backlog-ttl", "77"));
         assertThat(settings(server)).isEqualTo(expected);
         assertThat(included()).hasContent("replicaof " + source);
+    }
+
+    @Test
+    void releaseWaitsUntilTheReplicaHasAWorkingAccountOfItsOwn() throws Exception {
+        RedisServer server = startPrimary();
+        RedisServer source = new RedisServer(ServerSpec.of("source", address(2), 2, workDir));
+        resources.add(source);
+        source.start();
+        source.awaitReady(TIMEOUT);
+        server.configSet("masteruser", "");
+        server.configSet("masterauth", "");
+        ReplicationAccount account = ReplicationAccount.managed("ha_repl", new TlsDirectory(workDir));
+        account.store(1, "first");
+        Engine engine = engine(SentinelAccess.DEFAULT, null, account);
+        engine.follow(new FollowRequest(address(2), true), TIMEOUT);
+        ServerPreparer preparer = Objects.requireNonNull(engine.preparer());
+
+        assertThatThrownBy(() -> preparer.plan(RELEASE, TIMEOUT)).hasMessageContaining("CONFIG SET masteruser");
+
+        server.configSet("masteruser", TestAccount.REPLICATION.user());
+        server.configSet("masterauth", TestAccount.REPLICATION.password());
+        apply(preparer, RELEASE);
+        assertThat(settings(server))
+                .containsEntry("masteruser", TestAccount.REPLICATION.user())
+                .containsEntry("masterauth", TestAccount.REPLICATION.password());
     }
 
     private SentinelProcess startSentinel(int number) throws IOException {
