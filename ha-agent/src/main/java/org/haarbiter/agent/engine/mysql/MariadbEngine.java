@@ -963,7 +963,13 @@ public final class MariadbEngine extends SqlEngine {
                 : "";
         try {
             QueryResult channel = results.get(3);
-            if (!channel.isEmpty() && channel.text(0, "Using_Gtid").equals("No")) {
+            // A delayed replica's account changes only now, when a start would discard its relay log anyway.
+            boolean replacesAccount = stopped
+                    && !channel.isEmpty()
+                    && channel.number(0, "SQL_Delay", 0) > 0
+                    && settings().replicationAccount().isOutdated(channel.text(0, "Master_User"));
+            if (replacesAccount
+                    || (!channel.isEmpty() && channel.text(0, "Using_Gtid").equals("No"))) {
                 if (request.source().equals(status.source()) && status.applierRunning()) {
                     awaitAppliedByFilePosition(operation, deadline);
                 }
