@@ -209,6 +209,9 @@ final class ReplicationPasswordKeeper implements AutoCloseable {
             account.store(current.generation(), password);
             LOG.info("the replication account is now {}", account.current().user());
         }
+        if (current != null && step == Step.CREATE) {
+            account.announce(account.credentials(current.generation(), password));
+        }
         Server local = server;
         long idleNanos = accounts.checkInterval().toNanos();
         if (local == null || !account.hasPassword()) {

@@ -25,12 +25,15 @@ public interface ManagedAccounts {
     /** How soon the accounts must be checked again while nothing is known to have changed. */
     Duration checkInterval();
 
-    /** Creates a replication account, unless it exists. */
+    /**
+     * Creates a replication account, unless it exists, and restores its password. No account older than
+     * {@link ReplicationAccount#newest} can then read the password that the server stores for its source.
+     */
     void create(Credentials account) throws EngineException;
 
-    /** Drops the accounts of all earlier generations, and closes their sessions. */
+    /** Drops or locks the accounts of all earlier generations, and closes their sessions. */
     void dropOlderThan(long generation) throws EngineException;
 
-    /** Reads the state of the channel. */
+    /** Reads the state of the channel. Also throws if only an operator can replace its account. */
     Channel channel() throws EngineException;
 }

@@ -37,6 +37,9 @@ public final class ReplicationAccount {
     /** Null until a managed account's file is first needed: a root process that reads the settings must not open it. */
     private volatile @Nullable Credentials current;
 
+    /** The account that a rotation is creating; null if none was announced to this process. */
+    private volatile @Nullable Credentials next;
+
     private ReplicationAccount(String baseName, @Nullable TlsDirectory directory, @Nullable Credentials current) {
         this.baseName = baseName;
         this.directory = directory;
@@ -109,6 +112,17 @@ public final class ReplicationAccount {
     public Credentials current() {
         Credentials known = current;
         return known != null ? known : load();
+    }
+
+    /** Records, in memory, the account that a rotation is creating. */
+    public void announce(Credentials account) {
+        next = account;
+    }
+
+    /** The account that a rotation is creating, or else {@link #current}. Only this one may clone a MySQL server. */
+    public Credentials newest() {
+        Credentials announced = next;
+        return announced != null && generationOf(announced.user()) > generation() ? announced : current();
     }
 
     private synchronized Credentials load() {

@@ -65,6 +65,9 @@ class ReplicationPasswordKeeperTest {
         assign(2, Step.CREATE);
         assertThat(server.users).containsExactly(FIRST, SECOND);
         assertThat(server.account().current().user()).isEqualTo(FIRST);
+        assertThat(server.account().newest().user())
+                .as("the account for a clone")
+                .isEqualTo(SECOND);
 
         server.channel = ManagedAccounts.Channel.OUTDATED;
         assign(2, Step.SWITCH);

@@ -73,7 +73,7 @@ final class RotatePasswordCommand extends MutatingCommand {
         return switch (step) {
             case "create" -> "creating the new account on each server";
             case "switch" -> "reconnecting the replicas, one at a time";
-            default -> "dropping the old account, and closing its sessions";
+            default -> "disabling the old account, and closing its sessions";
         };
     }
 

@@ -18,7 +18,7 @@ public record PasswordTask(long generation, Step step, boolean confirmed) {
         CREATE,
         /** The agent and its server log in to other members with the new account. */
         SWITCH,
-        /** The server has no older account, and no session of one. */
+        /** The server accepts no older account, and has no session of one. */
         DROP
     }
 

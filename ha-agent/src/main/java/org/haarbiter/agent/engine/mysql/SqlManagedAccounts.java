@@ -1,8 +1,14 @@
 package org.haarbiter.agent.engine.mysql;
 
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HexFormat;
 import java.util.List;
+import java.util.stream.IntStream;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.ManagedAccounts;
 import org.haarbiter.agent.engine.ReplicationAccount;
@@ -14,11 +20,17 @@ import org.haarbiter.agent.engine.mysql.client.SqlAccounts;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
 import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
 import org.haarbiter.common.settings.Credentials;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** The managed replication accounts of a MySQL or MariaDB server. Each member changes its own, without the binary log. */
 final class SqlManagedAccounts implements ManagedAccounts {
+    private static final Logger LOG = LoggerFactory.getLogger(SqlManagedAccounts.class);
     private static final long TIMEOUT_NANOS = 5_000_000_000L;
-    private static final int UNKNOWN_THREAD = 1094;
+    /** The sessions that use {@code BACKUP_ADMIN}. One that holds the backup lock blocks account changes, even as a dump thread. */
+    private static final String BACKUP_SESSIONS_SQL = "SELECT PROCESSLIST_ID AS ID, PROCESSLIST_USER AS USER FROM"
+            + " performance_schema.threads WHERE PROCESSLIST_COMMAND='clone' OR THREAD_ID IN (SELECT OWNER_THREAD_ID FROM"
+            + " performance_schema.metadata_locks WHERE OBJECT_TYPE='BACKUP LOCK')";
 
     private final LocalServer local;
     private final boolean mysql;
@@ -45,47 +57,113 @@ final class SqlManagedAccounts implements ManagedAccounts {
     @Override
     public void create(Credentials account) throws EngineException {
         withSession("creating " + account.user(), (session, deadline) -> {
-            boolean complete = !session.run(
-                            "SELECT 1 FROM mysql.user u JOIN mysql.procs_priv p ON p.User=u.User WHERE"
+            QueryResult existing = session.run(
+                            "SELECT u.authentication_string FROM mysql.user u JOIN mysql.procs_priv p ON p.User=u.User WHERE"
                                     + " u.Repl_slave_priv='Y' AND u.User=" + SqlLiterals.quote(account.user()),
                             deadline)
-                    .get(0)
-                    .isEmpty();
-            local.socketAccount()
-                    .run(complete ? List.of() : SqlAccounts.createReplication(local.dialect(), account), deadline);
-            return complete;
+                    .get(0);
+            List<String> changes = new ArrayList<>();
+            if (existing.isEmpty()) {
+                changes.addAll(SqlAccounts.createReplication(local.dialect(), account));
+            } else if (hasOtherPassword(account, existing.text(0, 0), deadline)) {
+                // Any account may change its own password, and the primary replicates that.
+                changes.add(SqlAccounts.setReplicationPassword(local.dialect(), account));
+            }
+            if (mysql) {
+                // A clone includes mysql.slave_master_info, where the next step stores the new password.
+                olderUsers(session, "mysql.global_grants WHERE PRIV='BACKUP_ADMIN'", newestGeneration(), deadline)
+                        .forEach(user -> changes.add(SqlAccounts.revokeClone(user)));
+            }
+            change(session, changes, deadline);
+            closeBackupSessions(session, deadline);
+            return changes;
         });
     }
 
+    /** MySQL salts its hashes. On MariaDB a local login would often match the anonymous account of the installation. */
+    private boolean hasOtherPassword(Credentials account, String storedHash, long deadline) {
+        if (!mysql) {
+            return !storedHash.equalsIgnoreCase(nativeHash(account.password()));
+        }
+        try (MysqlConnection login =
+                MysqlConnection.connect(local.settings().socket(), account.user(), account.password())) {
+            login.login(deadline);
+            login.quit();
+            return false;
+        } catch (MysqlException | IOException e) {
+            LOG.debug("{} cannot log in to this server", account.user(), e);
+            return e instanceof MysqlException cause && cause.code() == MysqlException.ACCESS_DENIED;
+        }
+    }
+
+    /** The stored form of a password for {@code mysql_native_password}. */
+    private static String nativeHash(String password) {
+        try {
+            MessageDigest sha1 = MessageDigest.getInstance("SHA-1");
+            return "*" + HexFormat.of().formatHex(sha1.digest(sha1.digest(password.getBytes(StandardCharsets.UTF_8))));
+        } catch (NoSuchAlgorithmException e) {
+            throw new IllegalStateException("every Java runtime has SHA-1", e);
+        }
+    }
+
+    /**
+     * Only locks the accounts. The binary log may hold a {@code SET PASSWORD} of theirs, which would stop a replica that
+     * has dropped the account, and no member knows when all others have applied it.
+     */
     @Override
     public void dropOlderThan(long generation) throws EngineException {
-        withSession("dropping the older accounts", (session, deadline) -> {
-            QueryResult users = session.run("SELECT User FROM mysql.user WHERE Host='%'", deadline)
-                    .get(0);
-            List<String> drops = new ArrayList<>();
-            for (int i = 0; i < users.size(); i++) {
-                if (isOlder(users.text(i, 0), generation)) {
-                    drops.add(SqlAccounts.dropReplication(users.text(i, 0)));
-                }
-            }
-            local.socketAccount().run(drops, deadline);
-            closeSessions(session, generation, deadline);
-            return drops;
+        withSession("locking the older accounts", (session, deadline) -> {
+            String unlocked = mysql
+                    ? "mysql.user WHERE account_locked='N'"
+                    : "mysql.global_priv WHERE IFNULL(JSON_VALUE(Priv, '$.account_locked'), '0') NOT IN ('1', 'true')";
+            List<String> locks = olderUsers(session, unlocked, generation, deadline).stream()
+                    .map(SqlAccounts::lockReplication)
+                    .toList();
+            change(session, locks, deadline);
+            // A session outlives the lock, and keeps its privileges.
+            closeSessions(
+                    session,
+                    mysql ? local.dialect().sessionsSql() : "SELECT ID, USER FROM information_schema.PROCESSLIST",
+                    generation,
+                    deadline);
+            return locks;
         });
     }
 
-    /** A session outlives its account, and keeps its privileges. */
-    private void closeSessions(MysqlConnection session, long generation, long deadline) throws MysqlException {
-        QueryResult sessions = session.run(
-                        mysql ? local.dialect().sessionsSql() : "SELECT ID, USER FROM information_schema.PROCESSLIST",
-                        deadline)
+    private List<String> olderUsers(MysqlConnection session, String tableAndCondition, long generation, long deadline)
+            throws MysqlException {
+        QueryResult users = session.run("SELECT User FROM " + tableAndCondition + " AND Host='%'", deadline)
                 .get(0);
+        return IntStream.range(0, users.size())
+                .mapToObj(row -> users.text(row, 0))
+                .filter(user -> isOlder(user, generation))
+                .toList();
+    }
+
+    /** Closes the blocking sessions while the change waits. Before it, they could reconnect and take the lock again. */
+    private void change(MysqlConnection session, List<String> statements, long deadline) throws MysqlException {
+        local.socketAccount().run(statements, () -> closeBackupSessions(session, deadline), deadline);
+    }
+
+    private void closeBackupSessions(MysqlConnection session, long deadline) throws MysqlException {
+        if (mysql) {
+            closeSessions(session, BACKUP_SESSIONS_SQL, newestGeneration(), deadline);
+        }
+    }
+
+    private long newestGeneration() {
+        return account().generationOf(account().newest().user());
+    }
+
+    private void closeSessions(MysqlConnection session, String sessionsSql, long generation, long deadline)
+            throws MysqlException {
+        QueryResult sessions = session.run(sessionsSql, deadline).get(0);
         for (int i = 0; i < sessions.size(); i++) {
             if (isOlder(sessions.text(i, "USER"), generation)) {
                 try {
                     session.run("KILL " + sessions.number(i, "ID", 0), deadline);
                 } catch (MysqlException e) {
-                    if (e.code() != UNKNOWN_THREAD) {
+                    if (e.code() != MysqlException.NO_SUCH_SESSION) {
                         throw e;
                     }
                 }
@@ -115,6 +193,12 @@ final class SqlManagedAccounts implements ManagedAccounts {
             return Channel.CURRENT;
         }
         if (account().isOutdated(status.text(0, "Master_User"))) {
+            if (!mysql
+                    && status.number(0, "SQL_Delay", 0) > 0
+                    && status.text(0, "Slave_SQL_Running").equals("Yes")) {
+                throw new EngineException("MariaDB discards a delayed replica's relay log when its account changes."
+                        + " When another replica has caught up, run STOP SLAVE on this one");
+            }
             return Channel.OUTDATED;
         }
         return status.text(0, "Slave_IO_Running").equals("Yes") ? Channel.CURRENT : Channel.DISCONNECTED;

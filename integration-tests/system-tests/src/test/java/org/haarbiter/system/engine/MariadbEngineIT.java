@@ -29,6 +29,7 @@ import java.util.stream.Stream;
 import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.FollowRequest;
+import org.haarbiter.agent.engine.ManagedAccounts;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.PromoteRequest;
 import org.haarbiter.agent.engine.mysql.MariadbEngine;
@@ -1017,5 +1018,30 @@ class MariadbEngineIT extends SqlContract {
     @Override
     String setDefaultRoleSql(String role, String account) {
         return "SET DEFAULT ROLE " + role + " FOR " + account;
+    }
+
+    @Test
+    void delayedReplicaKeepsItsRelayLogAndAccountUntilAnOperatorStopsIt() throws Exception {
+        List<EngineNode<SqlServer>> joined = startJoinedGroup();
+        EngineNode<SqlServer> replica = joined.get(1);
+        ManagedAccounts accounts = accountsOf(replica);
+        FollowRequest follow = new FollowRequest(joined.get(0).server.address(), true, true);
+        replica.server.executeAsRoot(
+                "STOP SLAVE",
+                "CHANGE MASTER TO MASTER_DELAY=3600, MASTER_USER='ha_repl_0000000001', MASTER_PASSWORD='first'",
+                "START SLAVE");
+        nodes.get(0).write(2);
+        accounts.account().store(2, "second");
+        accountsOf(joined.get(0)).create(accounts.account().current());
+        replica.engine.follow(follow, EngineNode.TIMEOUT);
+        assertThatThrownBy(accounts::channel).hasMessageContaining("STOP SLAVE");
+
+        replica.server.executeAsRoot("STOP SLAVE");
+        replica.engine.follow(follow, EngineNode.TIMEOUT);
+
+        String written = nodes.get(0).probe().applied();
+        replica.await("the backlog", obs -> obs.receiving() && obs.received().equals(written));
+        assertThat(accounts.channel()).isEqualTo(ManagedAccounts.Channel.CURRENT);
+        assertThat(rows(replica)).doesNotContain(2L);
     }
 }

@@ -36,6 +36,7 @@ import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.ErrantTransactions;
 import org.haarbiter.agent.engine.FollowRequest;
+import org.haarbiter.agent.engine.ManagedAccounts;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.PromoteRequest;
 import org.haarbiter.agent.engine.RebuildOptions;
@@ -48,7 +49,9 @@ import org.haarbiter.agent.engine.mysql.client.ExternalChannelSettings;
 import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
 import org.haarbiter.agent.engine.mysql.client.RebuildSettings;
 import org.haarbiter.agent.engine.mysql.client.ReplicationTls;
+import org.haarbiter.agent.engine.mysql.client.SocketAccount;
 import org.haarbiter.agent.engine.mysql.client.SqlAccounts;
+import org.haarbiter.agent.engine.mysql.client.SqlDialect;
 import org.haarbiter.common.model.ConfigSnapshot;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
@@ -59,8 +62,10 @@ import org.haarbiter.common.model.position.Position;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.settings.Credentials;
 import org.haarbiter.common.tls.TestCa;
+import org.haarbiter.common.tls.TlsDirectory;
 import org.haarbiter.common.tls.TlsSettings;
 import org.haarbiter.testkit.MariadbServer;
+import org.haarbiter.testkit.MysqlServer;
 import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.ReplicatedGroup;
 import org.haarbiter.testkit.ServerSpec;
@@ -449,6 +454,104 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         primary.server.executeAsRoot("SET GLOBAL binlog_format=STATEMENT");
         awaitProblem(primary, ProblemCode.BINLOG_FORMAT_NOT_ROW, "STATEMENT");
         assertThat(primary.probe().checks().blockers()).isEmpty();
+    }
+
+    /** Gives a lossless group of two what a join creates, and returns an engine for each server, with the managed account 1. */
+    final List<EngineNode<SqlServer>> startJoinedGroup() throws Exception {
+        startLosslessGroup(2);
+        SqlServer primary = nodes.get(0).server;
+        SqlDialect dialect = primary instanceof MysqlServer ? SqlDialect.MYSQL : SqlDialect.MARIADB;
+        String socketUser = SocketAccount.user(dialect, TestAccount.AGENT.user());
+        primary.executeAsRoot(
+                "CREATE PROCEDURE " + SqlAccounts.EVENTS_PROCEDURE + "() " + SqlAccounts.EVENTS_SQL,
+                "CREATE USER IF NOT EXISTS " + SqlAccounts.localAccount(socketUser));
+        primary.executeAsRoot(
+                SqlAccounts.grantToSocketAccount(dialect, socketUser).toArray(String[]::new));
+        nodes.get(0).write(1);
+        awaitRow(nodes.get(1), 1);
+        List<EngineNode<SqlServer>> joined = new ArrayList<>();
+        for (EngineNode<SqlServer> node : List.copyOf(nodes)) {
+            ReplicationAccount account = ReplicationAccount.managed(
+                    "ha_repl", new TlsDirectory(Files.createDirectory(workDir.resolve("tls-" + node.server.name()))));
+            account.store(1, "first");
+            MysqlSettings defaults = defaultSettings(node.server, workDir);
+            EngineNode<SqlServer> managed = newNode(
+                    node.server,
+                    engine(new MysqlSettings(
+                            defaults.socket(),
+                            defaults.address(),
+                            defaults.dataDirectory(),
+                            defaults.agent(),
+                            defaults.credentialsFile(),
+                            account,
+                            defaults.replicationTls(),
+                            null,
+                            defaults.timeouts(),
+                            defaults.rebuild(),
+                            false)));
+            nodes.add(managed);
+            managed.awaitState(ServerState.RUNNING);
+            accountsOf(managed).create(account.current());
+            joined.add(managed);
+        }
+        return joined;
+    }
+
+    static ManagedAccounts accountsOf(EngineNode<SqlServer> node) {
+        return Objects.requireNonNull(node.engine.managedAccounts());
+    }
+
+    private static Connection logIn(SqlServer server, Credentials account) throws SQLException {
+        return DriverManager.getConnection(
+                "jdbc:mysql://" + server.address() + "/?allowPublicKeyRetrieval=true",
+                account.user(),
+                account.password());
+    }
+
+    @Test
+    void leakedReplicationPasswordCannotDefeatItsRotation() throws Exception {
+        List<EngineNode<SqlServer>> joined = startJoinedGroup();
+        SqlServer primary = joined.get(0).server;
+        boolean mysql = primary instanceof MysqlServer;
+        String setPassword = mysql ? "SET PASSWORD='changed'" : "SET PASSWORD=PASSWORD('changed')";
+        Credentials leaked = accountsOf(joined.get(0)).account().current();
+        Credentials next = accountsOf(joined.get(0)).account().credentials(2, "second");
+        try (Connection attacker = logIn(primary, leaked);
+                Statement statement = attacker.createStatement()) {
+            statement.execute(setPassword);
+            nodes.get(0).write(2);
+            awaitRow(nodes.get(1), 2);
+            for (EngineNode<SqlServer> node : joined) {
+                accountsOf(node).create(leaked);
+                logIn(node.server, leaked).close();
+            }
+
+            for (EngineNode<SqlServer> node : joined) {
+                try (Connection blocker = logIn(node.server, leaked);
+                        Statement lock = blocker.createStatement()) {
+                    lock.execute(mysql ? "LOCK INSTANCE FOR BACKUP" : "DO 0");
+                    accountsOf(node).account().announce(next);
+                    accountsOf(node).create(next);
+                }
+            }
+            if (mysql) {
+                // A clone needs the same privilege.
+                assertThatThrownBy(() -> statement.execute("LOCK INSTANCE FOR BACKUP"))
+                        .hasMessageContaining("BACKUP_ADMIN");
+            }
+
+            accountsOf(joined.get(1)).dropOlderThan(2);
+            statement.execute(setPassword);
+            accountsOf(joined.get(0)).dropOlderThan(2);
+            assertThatThrownBy(() -> statement.execute("DO 0")).isInstanceOf(SQLException.class);
+        }
+        nodes.get(0).write(3);
+        awaitRow(nodes.get(1), 3);
+        for (EngineNode<SqlServer> node : joined) {
+            logIn(node.server, next).close();
+            assertThatThrownBy(() -> logIn(node.server, new Credentials(leaked.user(), "changed")))
+                    .hasMessageContaining("locked");
+        }
     }
 
     /**

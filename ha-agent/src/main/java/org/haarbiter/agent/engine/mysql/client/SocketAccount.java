@@ -15,12 +15,20 @@ public final class SocketAccount {
 
     private static final long RESTORE_TIMEOUT_NANOS = 5_000_000_000L;
 
+    private static final long POLL_NANOS = 50_000_000;
+
     private final MysqlSettings settings;
     private final SqlDialect dialect;
     private final ReentrantLock lock;
 
     /** The statements that undo what the last change needed; empty once they have succeeded. */
     private volatile String restoreSql = "";
+
+    /** Closes the sessions that may block a change. */
+    @FunctionalInterface
+    public interface Unblocker {
+        void run() throws MysqlException;
+    }
 
     /** Changes hold the lock, which keeps them apart from a promotion. */
     SocketAccount(MysqlSettings settings, SqlDialect dialect, ReentrantLock lock) {
@@ -41,6 +49,11 @@ public final class SocketAccount {
 
     /** Runs the statements without the binary log, also on a read-only server. Without any, only completes an earlier change. */
     public void run(List<String> statements, long deadline) throws MysqlException {
+        run(statements, () -> {}, deadline);
+    }
+
+    /** As {@link #run(List, long)}, and calls the unblocker repeatedly while the statements wait. */
+    public void run(List<String> statements, Unblocker unblocker, long deadline) throws MysqlException {
         if (statements.isEmpty() && restoreSql.isEmpty()) {
             return;
         }
@@ -49,7 +62,7 @@ public final class SocketAccount {
         }
         try {
             if (!statements.isEmpty()) {
-                change(statements, deadline);
+                change(statements, unblocker, deadline);
             }
         } finally {
             try {
@@ -60,7 +73,7 @@ public final class SocketAccount {
         }
     }
 
-    private void change(List<String> statements, long deadline) throws MysqlException {
+    private void change(List<String> statements, Unblocker unblocker, long deadline) throws MysqlException {
         try (MysqlConnection session = open(deadline)) {
             String prepareSql = "SET SESSION sql_log_bin=0";
             if (dialect == SqlDialect.MYSQL) {
@@ -78,10 +91,24 @@ public final class SocketAccount {
                 }
             }
             // One request, so that an exit of the agent cannot leave the variables changed.
-            session.run(
-                    prepareSql + ";" + String.join(";", statements) + (restoreSql.isEmpty() ? "" : ";" + restoreSql),
-                    deadline);
+            session.send(
+                    prepareSql + ";" + String.join(";", statements) + (restoreSql.isEmpty() ? "" : ";" + restoreSql));
+            await(session, unblocker, deadline);
             restoreSql = "";
+        }
+    }
+
+    private static void await(MysqlConnection session, Unblocker unblocker, long deadline) throws MysqlException {
+        while (true) {
+            try {
+                session.await(System.nanoTime() + POLL_NANOS);
+                return;
+            } catch (MysqlException e) {
+                if (e.kind() != MysqlException.Kind.TIMEOUT || System.nanoTime() - deadline >= 0) {
+                    throw e;
+                }
+            }
+            unblocker.run();
         }
     }
 

@@ -69,8 +69,17 @@ public final class SqlAccounts {
 
     /** Sets the password of the agent's account. The session's binary log must be off. */
     public static String setAgentPassword(SqlDialect dialect, Credentials agent) {
-        // A rebuild may bring this password back as a former one.
-        return "ALTER USER " + localAccount(agent.user()) + " IDENTIFIED BY " + SqlLiterals.quote(agent.password())
+        return setPassword(dialect, localAccount(agent.user()), agent.password());
+    }
+
+    /** Sets the password of a replication account. The session's binary log must be off. */
+    public static String setReplicationPassword(SqlDialect dialect, Credentials replication) {
+        return setPassword(dialect, replicationAccount(replication.user()), replication.password());
+    }
+
+    private static String setPassword(SqlDialect dialect, String account, String password) {
+        // The password may be a former one, for example after a rebuild.
+        return "ALTER USER " + account + " IDENTIFIED BY " + SqlLiterals.quote(password)
                 + (dialect == SqlDialect.MYSQL ? " PASSWORD HISTORY 0 PASSWORD REUSE INTERVAL 0 DAY" : "");
     }
 
@@ -89,15 +98,20 @@ public final class SqlAccounts {
     /** Drops the procedure, and these local accounts and replication accounts. */
     public static List<String> drop(List<String> localUsers, List<String> replicationUsers) {
         List<String> sql = new ArrayList<>(List.of(NO_BINARY_LOG));
-        replicationUsers.forEach(user -> sql.add(dropReplication(user)));
+        replicationUsers.forEach(user -> sql.add("DROP USER IF EXISTS " + replicationAccount(user)));
         localUsers.forEach(user -> sql.add("DROP USER IF EXISTS " + localAccount(user)));
         sql.add(DROP_PROCEDURE);
         return sql;
     }
 
-    /** Drops a replication account. The session's binary log must be off. */
-    public static String dropReplication(String user) {
-        return "DROP USER IF EXISTS " + replicationAccount(user);
+    /** Locks a replication account. The session's binary log must be off. */
+    public static String lockReplication(String user) {
+        return "ALTER USER " + replicationAccount(user) + " ACCOUNT LOCK";
+    }
+
+    /** Forbids a MySQL replication account to clone or lock the server, also in its open sessions. The session's binary log must be off. */
+    public static String revokeClone(String user) {
+        return "REVOKE BACKUP_ADMIN ON *.* FROM " + replicationAccount(user);
     }
 
     /** A replica's agent also reads its source's binary log position. */

@@ -21,6 +21,7 @@ import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
 import org.haarbiter.agent.engine.mysql.replication.UnmanagedChannels;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.position.MysqlGtidSet;
+import org.haarbiter.common.settings.Credentials;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -283,10 +284,11 @@ public final class MysqlClone {
     /** Runs the clone. Returns when the server has all the data and is exiting, or has exited, to restart with it. */
     private void runClone(MysqlConnection session) throws EngineException, MysqlException {
         String sslClause = local.channelTls().current().mode() == ReplicationTls.Mode.VERIFIED ? " REQUIRE SSL" : "";
+        Credentials account = settings.replicationAccount().newest();
         String cloneSql = "CLONE INSTANCE FROM "
-                + SqlLiterals.quote(settings.replication().user()) + "@"
+                + SqlLiterals.quote(account.user()) + "@"
                 + SqlLiterals.quote(donor.host()) + ":" + donor.port() + " IDENTIFIED BY "
-                + SqlLiterals.quote(settings.replication().password()) + sslClause;
+                + SqlLiterals.quote(account.password()) + sslClause;
         LOG.warn("{}: dropping all data on this server", operation);
         for (UnmanagedChannels.Channel channel : unmanagedChannels) {
             session.run("STOP REPLICA FOR CHANNEL " + SqlLiterals.quote(channel.name()), deadline);
