@@ -37,7 +37,7 @@ class SqlEngineTest {
             CompletableFuture.runAsync(engine.local.shutdownLock()::lock, task -> new Thread(task).start())
                     .join();
             assertThatThrownBy(() -> engine.promote(new PromoteRequest(2, "", 0), () -> true, Duration.ofSeconds(1)))
-                    .hasMessage("enabling writes: the server is being restarted");
+                    .hasMessage("enabling writes: the server is being restarted, or its accounts are being changed");
         }
     }
 }
