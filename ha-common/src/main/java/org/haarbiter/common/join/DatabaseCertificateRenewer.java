@@ -1,16 +1,24 @@
 package org.haarbiter.common.join;
 
 import com.google.protobuf.ByteString;
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
+import java.math.BigInteger;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.security.GeneralSecurityException;
 import java.security.KeyPair;
 import java.security.KeyPairGenerator;
+import java.security.cert.CertificateFactory;
 import java.security.cert.X509CRL;
+import java.security.cert.X509CRLEntry;
 import java.security.cert.X509Certificate;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.haarbiter.common.model.Roster;
 import org.haarbiter.common.protocol.JoinRequest;
 import org.haarbiter.common.protocol.JoinResponse;
@@ -27,11 +35,14 @@ public final class DatabaseCertificateRenewer {
     /** Not an EC key, which some database clients reject. */
     private static final int RSA_BITS = 2048;
 
+    private static final Duration RECHECK_INTERVAL = Duration.ofSeconds(30);
+
     private final TlsContext tls;
     private final TlsDirectory files;
     private final String host;
 
     private Instant issuedAt = Instant.EPOCH;
+    private Instant fetchedAt = Instant.EPOCH;
     private long fetchedAtVersion;
 
     /** The host is that of the member's address, which the agent's own certificate must name. */
@@ -44,35 +55,61 @@ public final class DatabaseCertificateRenewer {
     /** Contacts the leader only if a file is missing or outdated. Each certificate has a new key. */
     public void check(Roster roster, X509Certificate agent, Instant now)
             throws JoinException, IOException, GeneralSecurityException {
-        boolean issue = !Files.exists(files.databaseCertificate())
-                || (now.isAfter(issuedAt.plus(CertificateRenewer.MIN_INTERVAL)) && isOutdated(agent, now));
-        if (!issue && Files.exists(files.databaseCa()) && hasRevocations(roster)) {
+        if (!isComplete() || (now.isAfter(issuedAt.plus(CertificateRenewer.MIN_INTERVAL)) && isOutdated(agent, now))) {
+            issue(roster, now);
+        } else if (mayBeStale(revokedSerials(Files.readString(files.databaseCrl())), roster, now)) {
+            JoinResponse response = call(roster, JoinRequest.newBuilder());
+            if (!isIssuedBy(Pem.parseCertificates(response.getCa()).get(0))) {
+                issue(roster, now);
+            } else if (!revokedSerials(response.getCrl())
+                    .equals(revokedSerials(Files.readString(files.databaseCrl())))) {
+                files.write(files.databaseCrl(), response.getCrl());
+            }
+        } else {
             return;
         }
-        JoinRequest.Builder request = JoinRequest.newBuilder();
-        KeyPair keys = null;
-        if (issue) {
-            KeyPairGenerator generator = KeyPairGenerator.getInstance("RSA");
-            generator.initialize(RSA_BITS);
-            keys = generator.generateKeyPair();
-            request.setPublicKey(ByteString.copyFrom(keys.getPublic().getEncoded()));
-        }
-        JoinResponse response = JoinTransport.of(tls)
-                .call(roster.joinAddresses(), JoinRoute.CERTIFY_DATABASE, request, Duration.ZERO)
-                .body();
+        fetchedAt = now;
+        fetchedAtVersion = roster.version();
+    }
+
+    /** Replaces all files. The certificate is last, so that {@link #isComplete} notices an interrupted change of the CA. */
+    private void issue(Roster roster, Instant now) throws JoinException, IOException, GeneralSecurityException {
+        KeyPairGenerator generator = KeyPairGenerator.getInstance("RSA");
+        generator.initialize(RSA_BITS);
+        KeyPair keys = generator.generateKeyPair();
+        JoinResponse response = call(
+                roster,
+                JoinRequest.newBuilder()
+                        .setPublicKey(ByteString.copyFrom(keys.getPublic().getEncoded())));
         X509Certificate ca = Pem.parseCertificates(response.getCa()).get(0);
+        X509Certificate issued = Pem.parseCertificates(response.getChain()).get(0);
         files.write(files.databaseCa(), response.getCa());
         files.write(files.databaseCrl(), response.getCrl());
-        fetchedAtVersion = roster.version();
-        if (keys != null) {
-            X509Certificate issued = Pem.parseCertificates(response.getChain()).get(0);
-            // One file, so that a server that starts at any moment finds a certificate with its key.
-            files.write(
-                    files.databaseCertificate(),
-                    Pem.encode(List.of(issued, ca))
-                            + Pem.block("PRIVATE KEY", keys.getPrivate().getEncoded()));
-            issuedAt = now;
-        }
+        // One file, so that a server that starts at any moment finds a certificate with its key.
+        files.write(
+                files.databaseCertificate(),
+                Pem.encode(List.of(issued, ca))
+                        + Pem.block("PRIVATE KEY", keys.getPrivate().getEncoded()));
+        issuedAt = now;
+    }
+
+    private JoinResponse call(Roster roster, JoinRequest.Builder request) throws JoinException, IOException {
+        return JoinTransport.of(tls)
+                .call(roster.joinAddresses(), JoinRoute.CERTIFY_DATABASE, request, Duration.ZERO)
+                .body();
+    }
+
+    private boolean isComplete() throws IOException, GeneralSecurityException {
+        return Stream.of(files.databaseCertificate(), files.databaseCa(), files.databaseCrl())
+                        .allMatch(Files::exists)
+                && isIssuedBy(CaCertificates.leaf(files.databaseCa()));
+    }
+
+    /** The name of a database CA includes the ID of its key. */
+    private boolean isIssuedBy(X509Certificate ca) throws IOException, GeneralSecurityException {
+        return CaCertificates.leaf(files.databaseCertificate())
+                .getIssuerX500Principal()
+                .equals(ca.getSubjectX500Principal());
     }
 
     /** A member that has joined again may have another key or another address. */
@@ -83,13 +120,23 @@ public final class DatabaseCertificateRenewer {
                 || !CertificateNames.of(current).matchesHost(host);
     }
 
-    private boolean hasRevocations(Roster roster) throws IOException, GeneralSecurityException {
-        if (!Files.exists(files.databaseCrl())) {
-            return false;
-        }
-        X509CRL crl = CaCertificates.revocationList(files.databaseCrl());
-        return roster.version() <= fetchedAtVersion
-                || roster.revokedKeys().stream()
-                        .allMatch(id -> crl.getRevokedCertificate(KeyIds.databaseSerial(id)) != null);
+    /**
+     * The CRL also lists the agents that a revoked master has certified. Such an entry disappears when its agent joins again, which
+     * does not change the roster.
+     */
+    private boolean mayBeStale(Set<BigInteger> listed, Roster roster, Instant now) {
+        Set<BigInteger> permanent =
+                roster.revokedKeys().stream().map(KeyIds::databaseSerial).collect(Collectors.toSet());
+        return (roster.version() > fetchedAtVersion && !listed.containsAll(permanent))
+                || (!permanent.containsAll(listed) && now.isAfter(fetchedAt.plus(RECHECK_INTERVAL)));
+    }
+
+    private static Set<BigInteger> revokedSerials(String pem) throws GeneralSecurityException {
+        X509CRL crl = (X509CRL) CertificateFactory.getInstance("X.509")
+                .generateCRL(new ByteArrayInputStream(pem.getBytes(StandardCharsets.UTF_8)));
+        Set<? extends X509CRLEntry> entries = crl.getRevokedCertificates();
+        return entries == null
+                ? Set.of()
+                : entries.stream().map(X509CRLEntry::getSerialNumber).collect(Collectors.toSet());
     }
 }

@@ -121,6 +121,10 @@ public final class JoinClient {
                     files.keyPair(files.key()),
                     hosts.get(0),
                     files);
+            // They may be from another cluster, whose CA must not outlive the move. The agent fetches them again.
+            for (Path file : List.of(files.databaseCertificate(), files.databaseCa(), files.databaseCrl())) {
+                files.delete(file);
+            }
             files.write(files.certificate(), response.getChain());
             return new AgentEnrollment(
                     group,

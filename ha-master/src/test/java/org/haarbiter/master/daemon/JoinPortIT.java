@@ -61,6 +61,7 @@ import org.haarbiter.master.core.enrollment.Enrollments;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.EnrollmentEntries;
 import org.haarbiter.master.pki.CertificateAuthority;
+import org.haarbiter.master.pki.DatabaseCertificateAuthority;
 import org.haarbiter.master.pki.EnrollmentService;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
@@ -421,6 +422,64 @@ class JoinPortIT {
         assertThat(List.of(first, renewed, kept)).filteredOn(crl::isRevoked).containsExactly(first, renewed);
         Files.delete(files("a").databaseCertificate());
         assertThatThrownBy(() -> certifyDatabase("a")).isInstanceOf(JoinException.class);
+    }
+
+    @Test
+    void databaseCaOfAnotherClusterDoesNotSurviveAJoin() throws Exception {
+        try (InitializedMaster stolen = InitializedMaster.start(directory.resolve("stolen"), 2, "init")) {
+            JoinClient.connect(stolen.join, stolen.token(group))
+                    .enrollAgent("a", List.of(host), files("a").path());
+            certifyDatabase("a");
+        }
+        enroll(token, "a", "a");
+        enroll(token, "b", "b");
+        certifyDatabase("a");
+
+        X509Certificate[] chain = {certifyDatabase("b")};
+        CaCertificates.trustManager(files("a").databaseCa()).checkServerTrusted(chain, "ECDHE_RSA");
+    }
+
+    @Test
+    void databaseCertificateIsReplacedWithItsCa() throws Exception {
+        enroll(token, "a", "a");
+        enroll(token, "b", "b");
+        X509Certificate first = certifyDatabase("a");
+        DatabaseCertificateAuthority former = new DatabaseCertificateAuthority(master.ca, "former");
+        TlsDirectory files = files("a");
+        String keyId = KeyIds.of(CaCertificates.leaf(files.certificate()).getPublicKey());
+        files.write(files.databaseCa(), Pem.encode(List.of(former.certificate())));
+        files.write(
+                files.databaseCertificate(),
+                Pem.encode(List.of(former.issue(keyId, List.of(host), first.getPublicKey()))));
+
+        master.execute(new AdminCommand.RevokeCertificate(group, "b", false, "alice", "stolen"));
+        files.update(master.node.loop().state().enrollments().roster());
+        X509Certificate[] chain = {certifyDatabase("a")};
+        assertThat(chain[0].getIssuerX500Principal()).isEqualTo(first.getIssuerX500Principal());
+        CaCertificates.trustManager(files.databaseCa()).checkServerTrusted(chain, "ECDHE_RSA");
+    }
+
+    @Test
+    void databaseCrlDropsAMemberThatHasJoinedAgain() throws Exception {
+        enroll(token, "a", "a");
+        enroll(token, "b", "b");
+        X509Certificate rejoined = certifyDatabase("b");
+        TlsDirectory files = files("a");
+        DatabaseCertificateRenewer renewer = new DatabaseCertificateRenewer(tls("a"), files, host);
+        X509Certificate agent = CaCertificates.leaf(files.certificate());
+        Instant now = Instant.now();
+        renewer.check(files.roster(), agent, now);
+        // As while b's certificate depended on a revoked master.
+        List<String> listed = new ArrayList<>(files.roster().revokedKeys());
+        listed.add(KeyIds.of(CaCertificates.leaf(files("b").certificate()).getPublicKey()));
+        files.write(files.databaseCrl(), new DatabaseCertificateAuthority(master.ca, group).revocationList(listed));
+
+        renewer.check(files.roster(), agent, now.plusSeconds(1));
+        assertThat(CaCertificates.revocationList(files.databaseCrl()).isRevoked(rejoined))
+                .isTrue();
+        renewer.check(files.roster(), agent, now.plusSeconds(60));
+        assertThat(CaCertificates.revocationList(files.databaseCrl()).isRevoked(rejoined))
+                .isFalse();
     }
 
     private X509Certificate certifyDatabase(String folder) throws Exception {
