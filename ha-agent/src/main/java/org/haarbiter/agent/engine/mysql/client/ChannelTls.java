@@ -19,12 +19,13 @@ public final class ChannelTls {
     }
 
     /**
-     * Replaces the settings of the agent. A later change of those must not end the verification on some members only.
+     * Replaces the automatic mode. Any other mode is the operator's choice, and is applied to the channel instead: it is the way out
+     * when the verification keeps a replica from connecting, because neither an adoption nor a release can run then.
      *
      * @param tls settings without a CA to remove the verification from the channel; null to leave the channel as it is
      */
     public void override(@Nullable ReplicationTls tls) {
-        override = tls;
+        override = tls == null || configured.mode() == ReplicationTls.Mode.AUTOMATIC ? tls : configured;
     }
 
     /** As {@link ReplicationTls#sourceOptions}. */
@@ -33,8 +34,11 @@ public final class ChannelTls {
         if (tls == null) {
             return configured.sourceOptions(prefix);
         }
+        // The channel may still have the CRL of the arbiter's CA, with which it would reject the certificates of any
+        // other.
         return tls.caFile() != null
                 ? tls.sourceOptions(prefix)
+                        + (tls.crlFile() == null && tls.equals(configured) ? ", " + prefix + "_SSL_CRL=''" : "")
                 : ", " + prefix + "_SSL_VERIFY_SERVER_CERT=0, " + prefix + "_SSL_CA='', " + prefix + "_SSL_CRL=''";
     }
 

@@ -50,8 +50,8 @@ final class SourceVerification {
 
     private List<HostPort> otherServers = List.of();
 
-    /** True if the server has rejected a source that the agent accepts. Their TLS libraries differ. */
-    private boolean rejectedByServer;
+    /** The error with which the server has rejected a source that the agent accepts; null if none. Their TLS libraries differ. */
+    private @Nullable String rejection;
 
     SourceVerification(LocalServer local, OriginalsRecorder originals, ServerCertificateFiles files, String storedCa) {
         this.local = local;
@@ -81,13 +81,23 @@ final class SourceVerification {
         otherServers = List.copyOf(servers);
     }
 
-    /** The pending change, if any. An adoption has none if a server's certificate cannot be verified. */
-    List<ServerChange> changes(Purpose purpose, SqlServerState server, SqlSecurityPlan plan) {
+    /**
+     * The pending change, if any. An adoption has none if a server's certificate cannot be verified.
+     *
+     * @throws EngineException if the server has rejected its source. This stops the adoption before the primary, which cannot test its
+     *     channel, begins to verify
+     */
+    List<ServerChange> changes(Purpose purpose, SqlServerState server, SqlSecurityPlan plan) throws EngineException {
         String setting = server.translate("SOURCE_SSL_VERIFY_SERVER_CERT");
         if (purpose == Purpose.RELEASE) {
             return usesArbitersCa() && local.isAdopted()
                     ? List.of(new ServerChange(setting, "1", "0", Method.ONLINE, ServerChange.VERIFICATION_STAGE, ""))
                     : List.of();
+        }
+        if (rejection != null) {
+            throw new EngineException(
+                    "The server cannot verify its source, and replicates without verification (" + rejection
+                            + "). Fix the certificates, or set replication-tls: server-default in each agent's settings. Then reload the agents.");
         }
         ReplicationTls tls = candidate(server, plan);
         try {
@@ -116,7 +126,7 @@ final class SourceVerification {
 
     /** The settings that an adoption would turn on; null if there are none, or they are on. */
     private @Nullable ReplicationTls candidate(SqlServerState server, SqlSecurityPlan plan) {
-        if (local.channelTls().current().mode() != ReplicationTls.Mode.AUTOMATIC || rejectedByServer) {
+        if (local.channelTls().current().mode() != ReplicationTls.Mode.AUTOMATIC || rejection != null) {
             return null;
         }
         if (plan.providesCertificate()) {
@@ -153,12 +163,12 @@ final class SourceVerification {
                                 System.nanoTime() + LOGIN_TIMEOUT_NANOS)
                         .close();
             } catch (IOException | GeneralSecurityException | MysqlException e) {
-                if (!(e instanceof MysqlException rejection)
-                        || rejection.kind() != MysqlException.Kind.REJECTED
-                        || REJECTED_BEFORE_TLS.contains(rejection.code())) {
+                if (!(e instanceof MysqlException failure)
+                        || failure.kind() != MysqlException.Kind.REJECTED
+                        || REJECTED_BEFORE_TLS.contains(failure.code())) {
                     throw new EngineException("verifying the certificate of " + server + ": " + e.getMessage(), e);
                 }
-                if (rejection.isUntrusted()) {
+                if (failure.isUntrusted()) {
                     LOG.debug("sources are not verified because of {}: {}", server, e.getMessage());
                     return false;
                 }
@@ -203,7 +213,7 @@ final class SourceVerification {
                 LOG.warn(
                         "the replica cannot verify its source, and continues without: {}",
                         now.channel("Last_IO_Error"));
-                rejectedByServer = true;
+                rejection = now.channel("Last_IO_Error");
                 store(ENDED);
                 reconnect.run();
             }
@@ -228,6 +238,6 @@ final class SourceVerification {
     /** Call when the stored values have been deleted. */
     void forget() {
         local.channelTls().override(null);
-        rejectedByServer = false;
+        rejection = null;
     }
 }
