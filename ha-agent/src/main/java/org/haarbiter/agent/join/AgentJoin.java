@@ -106,7 +106,8 @@ final class AgentJoin {
                             ? "This was a dry run. Nothing was changed."
                             : awaitsAcceptance
                                     ? "The agent runs, and is ignored until an admin runs on a master: hactl member accept "
-                                            + layout.group() + " " + member + " --reason ..."
+                                            + layout.group() + " " + member + " --reason ... Then run: hactl adopt "
+                                            + layout.group()
                                     : "Joined the group " + layout.group()
                                             + ". A new group is only observed. When all its members have joined, run"
                                             + " on a master: hactl adopt " + layout.group());

@@ -57,7 +57,9 @@ final class MemberCommands {
         return CommandOutcome.accepted(
                 new MemberEntries.MemberAccepted(
                         group.name(), name, address, command.actor(), command.reason(), snapshot.timestampMillis()),
-                name + " at " + address + " is accepted, and joins once it is verified to have no errant transactions");
+                name + " at " + address
+                        + " is accepted, and joins once it is verified to have no errant transactions. Then run 'hactl adopt "
+                        + group.name() + "' to prepare its server");
     }
 
     /**

@@ -123,7 +123,7 @@ public final class TransitionCommands {
                     members);
         }
         if (adopted) {
-            obstacle = members.notReplicating();
+            obstacle = members.primaryAwaitsCertificate() ? null : members.notReplicating();
         } else if (purpose == Purpose.ADOPTION) {
             obstacle = adoptionObstacle(snapshot, members, ignoreUnmanaged);
         }

@@ -102,6 +102,16 @@ public final class TransitionMembers {
                 changes(member).stream().anyMatch(change -> change.stage() == ServerChange.VERIFICATION_STAGE));
     }
 
+    /**
+     * True if an adoption may still give the primary its certificate without a restart. A member that joined later can be promoted
+     * without one, and the replicas that verify their source cannot connect until it has it.
+     */
+    public boolean primaryAwaitsCertificate() {
+        return purpose == Purpose.ADOPTION
+                && needing(Method.ONLINE).contains(primary())
+                && needingVerification().contains(primary());
+    }
+
     /** Describes the replicas that are connected to a member that has reported its result of the task. */
     public List<String> connectedReplicas(String member) {
         List<String> listed = Objects.requireNonNull(status(member), member).replicas();

@@ -149,7 +149,7 @@ public final class TransitionPlanner {
             return installConfigFile();
         }
         String broken = members.notReplicating();
-        if (broken != null) {
+        if (broken != null && !members.primaryAwaitsCertificate()) {
             return blocked(broken);
         }
         if (!members.needing(Method.ONLINE).isEmpty()) {
@@ -320,9 +320,15 @@ public final class TransitionPlanner {
                 Action.CONFIGURE, 0, members.needing(Method.CONFIG_FILE), "installing the arbiter's configuration");
     }
 
-    /** One member at a time, because each replica reconnects, and commits wait while none is connected. */
+    /**
+     * One member at a time, because each replica reconnects, and commits wait while none is connected. The primary is last, because only
+     * a replica shows whether the servers accept the certificates.
+     */
     private NextStep changeVerification(String verb) {
-        String member = members.needingVerification().first();
+        String member = members.needingVerification().stream()
+                .filter(name -> !name.equals(members.primary()))
+                .findFirst()
+                .orElse(members.primary());
         int stage = ServerChange.VERIFICATION_STAGE;
         Assignment last = transition.assignment();
         return last.stage() == stage && last.members().contains(member)
