@@ -7,6 +7,7 @@ import java.nio.file.Path;
 import java.util.List;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.disk.OriginalSettings;
+import org.haarbiter.agent.engine.mysql.prepare.ServerCertificateFiles;
 import org.haarbiter.common.join.JoinException;
 
 /** {@code ha-agent leave}: reverses a join, unless the server still depends on its agent. Can be repeated after a failure. */
@@ -23,6 +24,12 @@ final class AgentLeave {
         try (ServerSetup setup = ServerSetups.open(process, options)) {
             if (options.has("--force")) {
                 changes.note("  kept: any server settings of an adoption; with those, the server still starts fenced");
+                if (Files.exists(setup.dataDirectory().resolve(ServerCertificateFiles.CA))) {
+                    changes.note(
+                            "  kept: the server's certificate, which is no longer renewed, and the verification of its source."
+                                    + " Unless the server joins again, run on it and on its replicas: "
+                                    + endVerificationSql(server.engine()));
+                }
             } else if (isAdopted(layout, server, setup)) {
                 throw new JoinException(
                         "The group " + layout.group() + " is adopted. Without its agent this server would stay"
@@ -53,6 +60,12 @@ final class AgentLeave {
                 options.has("--dry-run")
                         ? "This was a dry run. Nothing was changed."
                         : "Left the group " + layout.group() + ".");
+    }
+
+    private static String endVerificationSql(String engine) {
+        return engine.equals("mysql")
+                ? "STOP REPLICA; CHANGE REPLICATION SOURCE TO SOURCE_SSL_VERIFY_SERVER_CERT=0, SOURCE_SSL_CA='', SOURCE_SSL_CRL=''; START REPLICA"
+                : "STOP SLAVE; CHANGE MASTER TO MASTER_SSL_VERIFY_SERVER_CERT=0, MASTER_SSL_CA='', MASTER_SSL_CRL=''; START SLAVE";
     }
 
     private static AgentLayout select(List<String> operands) throws IOException, JoinException {

@@ -36,7 +36,7 @@ public final class ServerCertificateFiles {
     static final String CERTIFICATE = ".ha-arbiter-server.pem";
 
     /** The CA of the group's servers, relative to the data directory. */
-    static final String CA = ".ha-arbiter-ca.pem";
+    public static final String CA = ".ha-arbiter-ca.pem";
 
     /**
      * The server's {@code ssl_ca}, relative to the data directory: {@link #CA}, without which MySQL 9 does not load the certificate, and
