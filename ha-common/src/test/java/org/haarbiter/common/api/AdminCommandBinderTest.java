@@ -44,7 +44,7 @@ class AdminCommandBinderTest {
 
     @Test
     void rejectionNamesFieldAndExpectedValue() throws JsonProcessingException {
-        assertRejected("{'command':'fences'}", "command: 'fences' (must be one of ack, add-master, ");
+        assertRejected("{'command':'fences'}", "command: 'fences' (must be one of accept-member, ack, ");
         assertRejected(
                 "{'command':'fence','group':'shop','actor':'me','reason':'x'}", "member: missing (required by fence)");
         assertRejected(

@@ -559,7 +559,7 @@ public final class Arbiter {
      * The reports by which clients may be directed in a group that is not adopted. If these masters have released or lost it, a new name
      * has no say, because a join token is enough to get one.
      */
-    public SortedMap<String, ReceivedReport> reportsOfKnownMembers(String group) {
+    public SortedMap<String, ReceivedReport> reportsOfKnownMembers(String group, long nowNanos) {
         SortedMap<String, ReceivedReport> all = reportsOf(group);
         TreeMap<String, ReceivedReport> known = new TreeMap<>(all);
         GroupTracker tracker = trackers.get(group);
@@ -569,10 +569,13 @@ public final class Arbiter {
         } else if (released != null && settings.stamps().isEnabled()) {
             known.keySet().retainAll(released.members().keySet());
         }
-        // Another tool may have promoted a new server. Most known members must replicate from it, so that one cannot
+        // Another tool may have promoted a new server. Most reachable members must replicate from it, so that one
+        // cannot
         // add voters.
-        List<MemberReport> voters =
-                known.values().stream().map(ReceivedReport::report).toList();
+        List<MemberReport> voters = known.values().stream()
+                .filter(last -> nowNanos - last.arrivedNanos() < Nanos.ofMillis(settings.heartbeatTimeoutMillis()))
+                .map(ReceivedReport::report)
+                .toList();
         all.forEach((member, last) -> {
             if (2
                             * voters.stream()

@@ -114,7 +114,7 @@ public final class SentinelGroups implements SentinelCommandHandler.GroupSource 
         List<String> observed = reportingGroups.stream()
                 .filter(name -> arbiter.state().group(name) == null)
                 .toList();
-        observed.forEach(name -> newReports.put(name, arbiter.reportsOfKnownMembers(name)));
+        observed.forEach(name -> newReports.put(name, arbiter.reportsOfKnownMembers(name, nowNanos)));
         reports = newReports;
         failoverBlockers = newBlockers;
         for (String name : observed) {

@@ -171,7 +171,7 @@ class CompromisedAgentTest extends TenGroupFixture {
         deliverHeartbeats();
 
         assertThat(arbiter.reportsOf("g0")).containsKey("x1");
-        assertThat(arbiter.reportsOfKnownMembers("g0")).containsOnlyKeys("a", "b", "c");
+        assertThat(arbiter.reportsOfKnownMembers("g0", nanos())).containsOnlyKeys("a", "b", "c");
     }
 
     @Test

@@ -20,6 +20,7 @@ import org.haarbiter.agent.engine.mysql.client.SqlAccounts;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
 import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
 import org.haarbiter.common.settings.Credentials;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -34,6 +35,9 @@ final class SqlManagedAccounts implements ManagedAccounts {
 
     private final LocalServer local;
     private final boolean mysql;
+
+    /** The hash after the last repair. A login that an anonymous account intercepts would otherwise cause endless repairs. */
+    private @Nullable String repairedHash;
 
     private interface Task<T> {
         T run(MysqlConnection session, long deadline) throws MysqlException;
@@ -57,15 +61,14 @@ final class SqlManagedAccounts implements ManagedAccounts {
     @Override
     public void create(Credentials account) throws EngineException {
         withSession("creating " + account.user(), (session, deadline) -> {
-            QueryResult existing = session.run(
-                            "SELECT u.authentication_string FROM mysql.user u JOIN mysql.procs_priv p ON p.User=u.User WHERE"
-                                    + " u.Repl_slave_priv='Y' AND u.User=" + SqlLiterals.quote(account.user()),
-                            deadline)
-                    .get(0);
+            String storedHash = storedHash(session, account, deadline);
+            boolean repair = storedHash != null
+                    && !storedHash.equals(repairedHash)
+                    && hasOtherPassword(account, storedHash, deadline);
             List<String> changes = new ArrayList<>();
-            if (existing.isEmpty()) {
+            if (storedHash == null) {
                 changes.addAll(SqlAccounts.createReplication(local.dialect(), account));
-            } else if (hasOtherPassword(account, existing.text(0, 0), deadline)) {
+            } else if (repair) {
                 // Any account may change its own password, and the primary replicates that.
                 changes.add(SqlAccounts.setReplicationPassword(local.dialect(), account));
             }
@@ -74,10 +77,26 @@ final class SqlManagedAccounts implements ManagedAccounts {
                 olderUsers(session, "mysql.global_grants WHERE PRIV='BACKUP_ADMIN'", newestGeneration(), deadline)
                         .forEach(user -> changes.add(SqlAccounts.revokeClone(user)));
             }
-            change(session, changes, deadline);
-            closeBackupSessions(session, deadline);
+            // An attacker who has changed the password could also hold the backup lock against its repair.
+            long closeBelow = Math.max(newestGeneration(), repair ? account().generationOf(account.user()) + 1 : 0);
+            change(session, changes, closeBelow, deadline);
+            closeBackupSessions(session, newestGeneration(), deadline);
+            if (repair) {
+                repairedHash = storedHash(session, account, deadline);
+            }
             return changes;
         });
+    }
+
+    /** Null unless the account exists with its privileges. */
+    private static @Nullable String storedHash(MysqlConnection session, Credentials account, long deadline)
+            throws MysqlException {
+        QueryResult existing = session.run(
+                        "SELECT u.authentication_string FROM mysql.user u JOIN mysql.procs_priv p ON p.User=u.User WHERE"
+                                + " u.Repl_slave_priv='Y' AND u.User=" + SqlLiterals.quote(account.user()),
+                        deadline)
+                .get(0);
+        return existing.isEmpty() ? null : existing.text(0, 0);
     }
 
     /** MySQL salts its hashes. On MariaDB a local login would often match the anonymous account of the installation. */
@@ -119,7 +138,7 @@ final class SqlManagedAccounts implements ManagedAccounts {
             List<String> locks = olderUsers(session, unlocked, generation, deadline).stream()
                     .map(SqlAccounts::lockReplication)
                     .toList();
-            change(session, locks, deadline);
+            change(session, locks, newestGeneration(), deadline);
             // A session outlives the lock, and keeps its privileges.
             closeSessions(
                     session,
@@ -141,13 +160,15 @@ final class SqlManagedAccounts implements ManagedAccounts {
     }
 
     /** Closes the blocking sessions while the change waits. Before it, they could reconnect and take the lock again. */
-    private void change(MysqlConnection session, List<String> statements, long deadline) throws MysqlException {
-        local.socketAccount().run(statements, () -> closeBackupSessions(session, deadline), deadline);
+    private void change(MysqlConnection session, List<String> statements, long closeBelow, long deadline)
+            throws MysqlException {
+        local.socketAccount().run(statements, () -> closeBackupSessions(session, closeBelow, deadline), deadline);
     }
 
-    private void closeBackupSessions(MysqlConnection session, long deadline) throws MysqlException {
+    private void closeBackupSessions(MysqlConnection session, long belowGeneration, long deadline)
+            throws MysqlException {
         if (mysql) {
-            closeSessions(session, BACKUP_SESSIONS_SQL, newestGeneration(), deadline);
+            closeSessions(session, BACKUP_SESSIONS_SQL, belowGeneration, deadline);
         }
     }
 

@@ -97,7 +97,7 @@ final class SourceVerification {
         if (rejection != null) {
             throw new EngineException(
                     "The server cannot verify its source, and replicates without verification (" + rejection
-                            + "). Fix the certificates, or set replication-tls: server-default in each agent's settings. Then reload the agents.");
+                            + "). Fix the certificates, or set replication-tls: server-default in each agent's settings. Then restart the agents.");
         }
         ReplicationTls tls = candidate(server, plan);
         try {
