@@ -77,7 +77,7 @@ class CommandLineTest {
             nonsense log => unknown command 'nonsense' (see 'hactl help')
             group shwo orders => unknown command 'shwo' (did you mean 'show'? see 'hactl help group')
             help group shwo => unknown command 'shwo' (did you mean 'show'? see 'hactl help group')
-            member => missing command after 'member' (must be one of remove, confirm-address)
+            member => missing command after 'member' (must be one of accept, remove, confirm-address)
             ack orders --reson=x => unknown option '--reson' (did you mean '--reason'? see 'hactl help ack')
             status --frobnicate => unknown option '--frobnicate' (see 'hactl help status')
             why a b => unexpected argument 'b' (usage: hactl why GROUP [OPTIONS])
