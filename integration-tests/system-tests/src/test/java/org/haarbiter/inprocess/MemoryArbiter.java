@@ -297,12 +297,23 @@ final class MemoryArbiter implements AutoCloseable {
         return null;
     }
 
+    /** With TLS, an agent that starts too slowly for the automatic adoption waits for an admin. Returns true once none does. */
+    private boolean acceptLateMembers(Group group) {
+        List<String> late = agents.keySet().stream()
+                .filter(name -> group.name().equals(groupsByMember.get(name))
+                        && !group.members().containsKey(name))
+                .toList();
+        late.forEach(name -> trySubmit(new AdminCommand.AcceptMember(group.name(), name, "test", "it started late")));
+        return late.isEmpty();
+    }
+
     /** Waits until the group is steady with a primary other than these, and DNS shows it; returns the primary. */
     String awaitPrimary(String... excluded) {
         List<String> oldPrimaries = List.of(excluded);
         await("a steady primary other than " + oldPrimaries, () -> {
             Group group = master(awaitLeader()).loop().group(GROUP);
             return group != null
+                    && (ca == null || acceptLateMembers(group))
                     && group.phase() instanceof Phase.Steady
                     && !oldPrimaries.contains(group.primary())
                     && dns.addresses("orders-rw")
