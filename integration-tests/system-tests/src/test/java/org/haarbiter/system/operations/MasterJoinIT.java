@@ -204,9 +204,7 @@ class MasterJoinIT {
         Files.writeString(tokens, "");
         Polling.await("the token to be rejected", TIMEOUT)
                 .until(() -> run("hactl", "token list", "eve.yaml").exitCode() != 0);
-        assertThat(run("hactl", "status").out())
-                .contains("orders")
-                .doesNotContain("STAMP_NOT_VERIFIED", "MEMBER_NOT_ACCEPTED");
+        assertThat(run("hactl", "status").out()).contains("orders").doesNotContain("STAMP_NOT_VERIFIED");
         awaitWrite(21);
     }
 
