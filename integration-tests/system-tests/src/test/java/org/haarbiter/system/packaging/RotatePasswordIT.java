@@ -179,7 +179,7 @@ class RotatePasswordIT {
             checkWrites(TutorialHosts.ALL);
 
             // A member that has just been rebuilt does not count for a lossless failover at once.
-            hosts.await(3, "hactl check | grep -E '^" + group + " +(ok|warning) +db-., db-.'");
+            hosts.await(3, "hactl check | grep -E '^" + group + " +(ok|info|warning) +db-., db-.'");
             run(primary, "systemctl kill --signal=KILL " + unit);
             System.out.println(hosts.host(3).run("hactl why " + group).combined());
             List<Integer> survivors = new ArrayList<>(TutorialHosts.ALL);
