@@ -376,7 +376,7 @@ abstract class EngineContract<S extends DatabaseServer> {
         nodes.remove(0).close();
         EngineNode<S> newAgent = newNode(server, TestAccount.AGENT.password());
         nodes.add(newAgent);
-        Observation obs = newAgent.await("problems", o -> !o.problems().isEmpty());
+        Observation obs = newAgent.awaitProblems();
         assertThat(obs.problems()).hasSize(1);
         assertThat(obs.problems().get(0))
                 .returns(ProblemCode.UNSAFE_SERVER_SETTING, Problem::code)

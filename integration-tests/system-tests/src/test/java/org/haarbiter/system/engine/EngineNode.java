@@ -7,6 +7,7 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.function.Predicate;
 import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.Observation;
+import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.testkit.DatabaseServer;
 import org.haarbiter.testkit.Polling;
@@ -56,6 +57,18 @@ final class EngineNode<S extends DatabaseServer> implements AutoCloseable {
                 .until(
                         () -> observe(POLL_PROBE_TIMEOUT),
                         obs -> (obs.fullResponse() || obs.state() != ServerState.RUNNING) && condition.test(obs));
+    }
+
+    /**
+     * Waits for the results of the agent's checks. On a busy machine a status query can exceed the probe's timeout,
+     * which that one observation reports as a problem.
+     */
+    Observation awaitProblems() {
+        return await(
+                "problems, none of which is a failed query",
+                obs -> !obs.problems().isEmpty()
+                        && obs.problems().stream()
+                                .noneMatch(problem -> problem.code() == ProblemCode.SERVER_QUERY_FAILED));
     }
 
     Observation awaitState(ServerState state) {

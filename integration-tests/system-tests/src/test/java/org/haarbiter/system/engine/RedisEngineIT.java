@@ -199,7 +199,7 @@ class RedisEngineIT extends RedisContract {
                         user + " may not replicate from the source: run ACL SETUSER " + user + " +psync +replconf"));
         EngineNode<RedisServer> newAgent = newNode(server, TestAccount.AGENT.password());
         nodes.add(newAgent);
-        assertThat(newAgent.await("problems", o -> !o.problems().isEmpty()).problems())
+        assertThat(newAgent.awaitProblems().problems())
                 .singleElement()
                 .returns(ProblemCode.REDIS_REPLICATION_AUTH, Problem::code)
                 .asString()
@@ -655,7 +655,7 @@ class RedisEngineIT extends RedisContract {
         server.addSetting("replicaof no one");
         EngineNode<RedisServer> newAgent = newNode(server, TestAccount.AGENT.password());
         nodes.add(newAgent);
-        assertThat(newAgent.await("problems", o -> !o.problems().isEmpty()).problems())
+        assertThat(newAgent.awaitProblems().problems())
                 .singleElement()
                 .returns(ProblemCode.STARTS_WRITABLE, Problem::code)
                 .asString()
