@@ -1,11 +1,8 @@
 package org.haarbiter.common.model;
 
 import java.nio.charset.StandardCharsets;
-import java.security.GeneralSecurityException;
 import java.security.MessageDigest;
 import java.util.HexFormat;
-import javax.crypto.Mac;
-import javax.crypto.spec.SecretKeySpec;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -21,14 +18,13 @@ public final class StampAuthenticator {
     /** For masters with TLS that have no secret. They can verify no stamp. */
     public static final StampAuthenticator WITHOUT_SECRET = new StampAuthenticator(true, null);
 
-    private static final String ALGORITHM = "HmacSHA256";
     private static final int SIGNATURE_BYTES = 16;
 
     private final boolean enabled;
-    private final @Nullable SecretKeySpec key;
+    private final @Nullable String key;
     private final String secretId;
 
-    private StampAuthenticator(boolean enabled, @Nullable SecretKeySpec key) {
+    private StampAuthenticator(boolean enabled, @Nullable String key) {
         this.enabled = enabled;
         this.key = key;
         this.secretId = key == null ? "" : hmac(key, "secret id");
@@ -36,7 +32,7 @@ public final class StampAuthenticator {
 
     /** An authenticator with this secret, which must not be empty. */
     public static StampAuthenticator of(String secret) {
-        return new StampAuthenticator(true, new SecretKeySpec(secret.getBytes(StandardCharsets.UTF_8), ALGORITHM));
+        return new StampAuthenticator(true, secret);
     }
 
     /** True if the masters authenticate agents, and so can also tell a member from a name that no admin has accepted. */
@@ -70,7 +66,7 @@ public final class StampAuthenticator {
                                 stamp.signature().getBytes(StandardCharsets.UTF_8)));
     }
 
-    private static String signature(SecretKeySpec key, MemberReport member, EpochStamp stamp) {
+    private static String signature(String key, MemberReport member, EpochStamp stamp) {
         // Names contain no space. The first word separates this use of the secret from the others.
         return hmac(
                 key,
@@ -87,13 +83,7 @@ public final class StampAuthenticator {
                         stamp.primary()));
     }
 
-    private static String hmac(SecretKeySpec key, String text) {
-        try {
-            Mac mac = Mac.getInstance(ALGORITHM);
-            mac.init(key);
-            return HexFormat.of().formatHex(mac.doFinal(text.getBytes(StandardCharsets.UTF_8)), 0, SIGNATURE_BYTES);
-        } catch (GeneralSecurityException e) {
-            throw new IllegalStateException("every JDK has " + ALGORITHM, e);
-        }
+    private static String hmac(String key, String text) {
+        return HexFormat.of().formatHex(Hmac.SHA256.of(key, text), 0, SIGNATURE_BYTES);
     }
 }

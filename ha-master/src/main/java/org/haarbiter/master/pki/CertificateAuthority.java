@@ -2,7 +2,6 @@ package org.haarbiter.master.pki;
 
 import io.netty.util.NetUtil;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
@@ -18,8 +17,6 @@ import java.util.Base64;
 import java.util.Date;
 import java.util.List;
 import java.util.stream.Stream;
-import javax.crypto.Mac;
-import javax.crypto.spec.SecretKeySpec;
 import javax.security.auth.x500.X500Principal;
 import org.bouncycastle.asn1.ASN1OctetString;
 import org.bouncycastle.asn1.x509.AuthorityKeyIdentifier;
@@ -38,6 +35,7 @@ import org.bouncycastle.operator.OperatorCreationException;
 import org.bouncycastle.operator.jcajce.JcaContentSignerBuilder;
 import org.haarbiter.common.join.CertificateRenewer;
 import org.haarbiter.common.join.JoinToken;
+import org.haarbiter.common.model.Hmac;
 import org.haarbiter.common.settings.OwnerOnlyFile;
 import org.haarbiter.common.tls.CertificateNames;
 import org.haarbiter.common.tls.IdentityRules;
@@ -190,11 +188,9 @@ public record CertificateAuthority(TlsDirectory files, String cluster, Clock clo
     }
 
     /** A group's replication password. The prefix satisfies policies that require two characters of each class. */
-    public String groupSecret(String group, long generation) throws GeneralSecurityException {
-        Mac mac = Mac.getInstance("HmacSHA256");
-        mac.init(new SecretKeySpec(OwnerOnlyFile.read(secretFile()).getBytes(StandardCharsets.UTF_8), "HmacSHA256"));
+    public String groupSecret(String group, long generation) {
         byte[] digest =
-                mac.doFinal(("replication password " + generation + " of " + group).getBytes(StandardCharsets.UTF_8));
+                Hmac.SHA256.of(OwnerOnlyFile.read(secretFile()), "replication password " + generation + " of " + group);
         return "Ha1-Zq7_" + Base64.getUrlEncoder().encodeToString(digest).substring(0, 24);
     }
 

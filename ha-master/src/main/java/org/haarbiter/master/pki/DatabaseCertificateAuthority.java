@@ -3,7 +3,6 @@ package org.haarbiter.master.pki;
 import io.netty.util.NetUtil;
 import java.io.IOException;
 import java.math.BigInteger;
-import java.nio.charset.StandardCharsets;
 import java.security.AlgorithmParameters;
 import java.security.GeneralSecurityException;
 import java.security.KeyFactory;
@@ -21,8 +20,6 @@ import java.util.Collection;
 import java.util.Date;
 import java.util.List;
 import java.util.Objects;
-import javax.crypto.Mac;
-import javax.crypto.spec.SecretKeySpec;
 import javax.security.auth.x500.X500Principal;
 import org.bouncycastle.asn1.x509.BasicConstraints;
 import org.bouncycastle.asn1.x509.CRLReason;
@@ -43,6 +40,7 @@ import org.bouncycastle.math.ec.FixedPointCombMultiplier;
 import org.bouncycastle.operator.ContentSigner;
 import org.bouncycastle.operator.OperatorCreationException;
 import org.bouncycastle.operator.jcajce.JcaContentSignerBuilder;
+import org.haarbiter.common.model.Hmac;
 import org.haarbiter.common.settings.OwnerOnlyFile;
 import org.haarbiter.common.tls.KeyIds;
 import org.haarbiter.common.tls.Pem;
@@ -88,12 +86,10 @@ public final class DatabaseCertificateAuthority {
 
     /** FIPS 186-5, A.2.1, with the bits of an HMAC. No group's name has a space, so no other use of the secret has this input. */
     private static KeyPair deriveKeys(String secret, String group) throws GeneralSecurityException {
-        Mac mac = Mac.getInstance("HmacSHA512");
-        mac.init(new SecretKeySpec(secret.getBytes(StandardCharsets.UTF_8), "HmacSHA512"));
         AlgorithmParameters parameters = AlgorithmParameters.getInstance("EC");
         parameters.init(new ECGenParameterSpec(CURVE));
         ECParameterSpec curve = parameters.getParameterSpec(ECParameterSpec.class);
-        BigInteger scalar = new BigInteger(1, mac.doFinal(("database CA " + group).getBytes(StandardCharsets.UTF_8)))
+        BigInteger scalar = new BigInteger(1, Hmac.SHA512.of(secret, "database CA " + group))
                 .mod(curve.getOrder().subtract(BigInteger.ONE))
                 .add(BigInteger.ONE);
         var point = new FixedPointCombMultiplier()

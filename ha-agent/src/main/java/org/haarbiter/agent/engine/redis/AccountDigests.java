@@ -6,11 +6,10 @@ import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.TreeMap;
-import javax.crypto.Mac;
 import javax.crypto.SecretKeyFactory;
 import javax.crypto.spec.PBEKeySpec;
-import javax.crypto.spec.SecretKeySpec;
 import org.haarbiter.common.model.ConfigSnapshot;
+import org.haarbiter.common.model.Hmac;
 import org.haarbiter.common.model.ServerVersion;
 
 /**
@@ -22,7 +21,7 @@ import org.haarbiter.common.model.ServerVersion;
  * chance. Not thread-safe.
  */
 final class AccountDigests {
-    private static final String ALGORITHM = "HmacSHA256";
+    private static final String ALGORITHM = "PBKDF2WithHmacSHA256";
     private static final byte[] SALT = "ha-arbiter: accounts of a group".getBytes(StandardCharsets.UTF_8);
     private static final int ROUNDS = 100_000;
     private static final int DIGEST_BYTES = 2;
@@ -73,18 +72,12 @@ final class AccountDigests {
     }
 
     private String digest(String text) {
-        try {
-            Mac mac = Mac.getInstance(ALGORITHM);
-            mac.init(new SecretKeySpec(key, ALGORITHM));
-            return HexFormat.of().formatHex(mac.doFinal(text.getBytes(StandardCharsets.UTF_8)), 0, DIGEST_BYTES);
-        } catch (GeneralSecurityException e) {
-            throw new IllegalStateException("this JVM does not support " + ALGORITHM, e);
-        }
+        return HexFormat.of().formatHex(Hmac.SHA256.of(key, text), 0, DIGEST_BYTES);
     }
 
     private static byte[] deriveKey(String password) {
         try {
-            return SecretKeyFactory.getInstance("PBKDF2With" + ALGORITHM)
+            return SecretKeyFactory.getInstance(ALGORITHM)
                     .generateSecret(new PBEKeySpec(password.toCharArray(), SALT, ROUNDS, 256))
                     .getEncoded();
         } catch (GeneralSecurityException e) {

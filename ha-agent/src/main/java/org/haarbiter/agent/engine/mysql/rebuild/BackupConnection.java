@@ -8,14 +8,12 @@ import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
-import java.security.GeneralSecurityException;
 import java.security.MessageDigest;
 import java.security.SecureRandom;
 import java.util.Arrays;
-import javax.crypto.Mac;
-import javax.crypto.spec.SecretKeySpec;
 import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLSocket;
+import org.haarbiter.common.model.Hmac;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.text.TextSanitizer;
 import org.haarbiter.common.protocol.FormatVersion;
@@ -234,16 +232,7 @@ final class BackupConnection implements AutoCloseable {
 
     private static byte[] proof(
             String password, String role, HostPort server, byte[] recipientNonce, byte[] donorNonce) {
-        try {
-            Mac mac = Mac.getInstance("HmacSHA256");
-            mac.init(
-                    new SecretKeySpec(("ha-arbiter copy\0" + password).getBytes(StandardCharsets.UTF_8), "HmacSHA256"));
-            mac.update((role + "\0" + server + "\0").getBytes(StandardCharsets.UTF_8));
-            mac.update(recipientNonce);
-            return mac.doFinal(donorNonce);
-        } catch (GeneralSecurityException e) {
-            throw new IllegalStateException("this JVM does not support HmacSHA256", e);
-        }
+        return Hmac.SHA256.of("ha-arbiter copy\0" + password, role + "\0" + server + "\0", recipientNonce, donorNonce);
     }
 
     /** Revalidates the peer's certificate: a backup can take hours, and the certificate may be revoked meanwhile. */
