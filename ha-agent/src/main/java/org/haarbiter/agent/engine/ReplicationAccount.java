@@ -99,8 +99,13 @@ public final class ReplicationAccount {
 
     /** True for a managed account that a replica must replace with {@link #current}. */
     public boolean isOutdated(String user) {
-        long generation = generationOf(user);
-        return generation >= 0 && generation < generation();
+        return isOlder(user, generation());
+    }
+
+    /** True for a managed account of a lower generation. */
+    public boolean isOlder(String user, long generation) {
+        long own = generationOf(user);
+        return own >= 0 && own < generation;
     }
 
     /** The managed account of a generation. */

@@ -155,7 +155,7 @@ final class SqlManagedAccounts implements ManagedAccounts {
                 .get(0);
         return IntStream.range(0, users.size())
                 .mapToObj(row -> users.text(row, 0))
-                .filter(user -> isOlder(user, generation))
+                .filter(user -> account().isOlder(user, generation))
                 .toList();
     }
 
@@ -180,7 +180,7 @@ final class SqlManagedAccounts implements ManagedAccounts {
             throws MysqlException {
         QueryResult sessions = session.run(sessionsSql, deadline).get(0);
         for (int i = 0; i < sessions.size(); i++) {
-            if (isOlder(sessions.text(i, "USER"), generation)) {
+            if (account().isOlder(sessions.text(i, "USER"), generation)) {
                 try {
                     session.run("KILL " + sessions.number(i, "ID", 0), deadline);
                 } catch (MysqlException e) {
@@ -190,11 +190,6 @@ final class SqlManagedAccounts implements ManagedAccounts {
                 }
             }
         }
-    }
-
-    private boolean isOlder(String user, long generation) {
-        long own = account().generationOf(user);
-        return own >= 0 && own < generation;
     }
 
     @Override

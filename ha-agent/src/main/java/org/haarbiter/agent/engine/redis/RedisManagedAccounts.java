@@ -57,8 +57,7 @@ final class RedisManagedAccounts implements ManagedAccounts, AutoCloseable {
     @Override
     public void dropOlderThan(long generation) throws EngineException {
         for (String user : users()) {
-            long own = account.generationOf(user);
-            if (own >= 0 && own < generation) {
+            if (account.isOlder(user, generation)) {
                 call("ACL", "DELUSER", user);
                 onChange.run();
             }

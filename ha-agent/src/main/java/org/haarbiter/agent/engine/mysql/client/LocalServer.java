@@ -206,31 +206,14 @@ public final class LocalServer {
      */
     public MysqlConnection openSession(long deadlineNanos) throws MysqlException {
         try {
-            return logIn(deadlineNanos);
+            return ReconnectingMysqlConnection.openOnce(this::connectSocket, deadlineNanos);
         } catch (MysqlException e) {
             if (e.code() != MysqlException.ACCESS_DENIED
                     || !settings.replicationAccount().isManaged()) {
                 throw e;
             }
             socketAccount.run(List.of(SqlAccounts.setAgentPassword(dialect, settings.agent())), deadlineNanos);
-            return logIn(deadlineNanos);
-        }
-    }
-
-    private MysqlConnection logIn(long deadlineNanos) throws MysqlException {
-        MysqlConnection session;
-        try {
-            session = connectSocket();
-        } catch (IOException e) {
-            throw MysqlException.connectionLost(String.valueOf(e.getMessage()));
-        }
-        try {
-            session.login(deadlineNanos);
-            session.run(ReconnectingMysqlConnection.INIT_SQL, deadlineNanos);
-            return session;
-        } catch (MysqlException e) {
-            session.close();
-            throw e;
+            return ReconnectingMysqlConnection.openOnce(this::connectSocket, deadlineNanos);
         }
     }
 

@@ -38,6 +38,30 @@ public final class ReconnectingMysqlConnection implements AutoCloseable {
         this.settings = settings;
     }
 
+    /** Opens the connection of a session. */
+    @FunctionalInterface
+    interface Connector {
+        MysqlConnection connect() throws IOException;
+    }
+
+    /** A logged-in session that is not reopened. The caller closes it. */
+    static MysqlConnection openOnce(Connector connector, long deadlineNanos) throws MysqlException {
+        MysqlConnection opened;
+        try {
+            opened = connector.connect();
+        } catch (IOException e) {
+            throw MysqlException.connectionLost(String.valueOf(e.getMessage()));
+        }
+        try {
+            opened.login(deadlineNanos);
+            opened.run(INIT_SQL, deadlineNanos);
+            return opened;
+        } catch (MysqlException e) {
+            opened.close();
+            throw e;
+        }
+    }
+
     /** Runs the statements once any pending response has arrived. */
     public List<QueryResult> run(ServerProcess server, String sql, long deadlineNanos) throws MysqlException {
         return withSession(server, deadlineNanos, s -> s.run(sql, deadlineNanos));

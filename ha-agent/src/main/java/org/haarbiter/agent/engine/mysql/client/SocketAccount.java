@@ -1,6 +1,5 @@
 package org.haarbiter.agent.engine.mysql.client;
 
-import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.locks.ReentrantLock;
 
@@ -123,20 +122,8 @@ public final class SocketAccount {
     }
 
     private MysqlConnection open(long deadline) throws MysqlException {
-        MysqlConnection session;
-        try {
-            session = MysqlConnection.connect(
-                    settings.socket(), user(dialect, settings.agent().user()), "");
-        } catch (IOException e) {
-            throw MysqlException.connectionLost(String.valueOf(e.getMessage()));
-        }
-        try {
-            session.login(deadline);
-            session.run(ReconnectingMysqlConnection.INIT_SQL, deadline);
-            return session;
-        } catch (MysqlException e) {
-            session.close();
-            throw e;
-        }
+        String user = user(dialect, settings.agent().user());
+        return ReconnectingMysqlConnection.openOnce(
+                () -> MysqlConnection.connect(settings.socket(), user, ""), deadline);
     }
 }
