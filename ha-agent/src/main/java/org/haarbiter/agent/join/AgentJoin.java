@@ -164,8 +164,7 @@ final class AgentJoin {
         }
         Path ca = new TlsDirectory(layout.tlsDirectory()).ca();
         if (Files.exists(ca)
-                && !client.hasCa(
-                        HostChanges.runAs(server.user(), "timeout", "10", "head", "--bytes=1M", "--", ca.toString()))) {
+                && !client.hasCa(HostChanges.runAs(server.user(), "head", "--bytes=1M", "--", ca.toString()))) {
             throw new JoinException("This server has joined another arbiter cluster. Run 'ha-agent leave' first.");
         }
         enroll(client, layout, server, String.valueOf(settings.get("member")), host);

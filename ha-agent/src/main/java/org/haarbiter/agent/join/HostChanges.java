@@ -126,20 +126,14 @@ final class HostChanges {
         return run("systemctl", "show", "--value", "--property=" + property, "--", unit);
     }
 
-    /** As {@link #run}, as another user. That user can take the process over, so it gets neither root's terminal nor its variables. */
+    /**
+     * As {@link #run}, as another user and for a limited time. That user can take the process over, so it gets neither root's terminal nor
+     * its variables and working directory.
+     */
     static String runAs(String user, String... command) throws IOException, JoinException {
-        return run(Stream.concat(
-                        Stream.of(
-                                "setsid",
-                                "--wait",
-                                "env",
-                                "-i",
-                                "PATH=/usr/sbin:/usr/bin:/sbin:/bin",
-                                "runuser",
-                                "-u",
-                                user,
-                                "--"),
-                        Stream.of(command))
+        String prefix = "setsid --wait env -i --chdir=/ PATH=/usr/sbin:/usr/bin:/sbin:/bin runuser -u";
+        return run(Stream.of(prefix.split(" ", -1), new String[] {user, "--", "timeout", "10"}, command)
+                .flatMap(Stream::of)
                 .toArray(String[]::new));
     }
 

@@ -154,7 +154,7 @@ final class RedisServerSetup implements ServerSetup {
     static RedisAdminSession.ConfigReader readerAs(String serverUser) {
         return file -> {
             try {
-                return HostChanges.runAs(serverUser, "timeout", "10", "head", "--bytes=4M", "--", file.toString())
+                return HostChanges.runAs(serverUser, "head", "--bytes=4M", "--", file.toString())
                         .lines()
                         .toList();
             } catch (JoinException e) {

@@ -3,7 +3,6 @@ package org.haarbiter.agent.join;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.security.cert.X509Certificate;
-import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
@@ -62,9 +61,10 @@ record RedisTlsSetup(TlsSettings files, CertificateNames serverNames) {
                 new LinkedHashSet<>(List.of(files.certificate(), files.key(), files.ca(), serverCertificate))) {
             texts.put(
                     file,
-                    asUser(process.user(), "head", "-c", Integer.toString(MAX_FILE_BYTES), "--", file.toString()));
+                    HostChanges.runAs(
+                            process.user(), "head", "-c", Integer.toString(MAX_FILE_BYTES), "--", file.toString()));
         }
-        if (!asUser(process.user(), "find", "-L", files.key().toString(), "-perm", "/007")
+        if (!HostChanges.runAs(process.user(), "find", "-L", files.key().toString(), "-perm", "/007")
                 .isEmpty()) {
             throw new JoinException("All users have access to the key " + files.key()
                     + ", so the agent would reject it. Run: chmod o= " + files.key());
@@ -89,25 +89,6 @@ record RedisTlsSetup(TlsSettings files, CertificateNames serverNames) {
                             + directive + ".");
         }
         return Path.of(path);
-    }
-
-    /** The server's user can edit the configuration file, so root must not open the paths in it. The agent runs as that user too. */
-    private static String asUser(String user, String... command) throws IOException, JoinException {
-        List<String> line = new ArrayList<>(List.of(
-                "setsid",
-                "--wait",
-                "env",
-                "-i",
-                "--chdir=/",
-                "PATH=/usr/sbin:/usr/bin:/sbin:/bin",
-                "runuser",
-                "-u",
-                user,
-                "--",
-                "timeout",
-                "5"));
-        line.addAll(List.of(command));
-        return HostChanges.run(line.toArray(String[]::new));
     }
 
     /** The agent's section {@code server.tls}. Redis itself verifies no host, so its certificates often name none. */
