@@ -57,16 +57,17 @@ public final class DatabaseCertificateRenewer {
             throws JoinException, IOException, GeneralSecurityException {
         if (!isComplete() || (now.isAfter(issuedAt.plus(CertificateRenewer.MIN_INTERVAL)) && isOutdated(agent, now))) {
             issue(roster, now);
-        } else if (mayBeStale(revokedSerials(Files.readString(files.databaseCrl())), roster, now)) {
+        } else {
+            Set<BigInteger> listed = revokedSerials(Files.readString(files.databaseCrl()));
+            if (!mayBeStale(listed, roster, now)) {
+                return;
+            }
             JoinResponse response = call(roster, JoinRequest.newBuilder());
             if (!isIssuedBy(Pem.parseCertificates(response.getCa()).get(0))) {
                 issue(roster, now);
-            } else if (!revokedSerials(response.getCrl())
-                    .equals(revokedSerials(Files.readString(files.databaseCrl())))) {
+            } else if (!revokedSerials(response.getCrl()).equals(listed)) {
                 files.write(files.databaseCrl(), response.getCrl());
             }
-        } else {
-            return;
         }
         fetchedAt = now;
         fetchedAtVersion = roster.version();
