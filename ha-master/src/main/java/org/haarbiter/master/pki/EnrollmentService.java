@@ -210,7 +210,7 @@ public final class EnrollmentService {
                 && (password.step() == PasswordTask.Step.DROP
                         || state().holdersOf(group).stream()
                                 .allMatch(other -> other.name().equals(member) || state().isRevoked(other)))) {
-            createPassword(group, password.generation(), "it starts anew");
+            createPassword(group, password.generation(), "a new group reuses its name");
         }
     }
 
