@@ -25,19 +25,34 @@ import org.junit.jupiter.api.Test;
 class RotatePasswordIT {
     @Test
     void mariadb() throws Exception {
-        new SqlRun("mariadb").execute();
+        new SqlRun("mariadb").execute(Run::rotateAndRebuild);
+    }
+
+    @Test
+    void newArbiterClusterLocksOutStolenMasterOfMariadb() throws Exception {
+        new SqlRun("mariadb").execute(Run::replaceArbiterCluster);
+    }
+
+    @Test
+    void newArbiterClusterLocksOutStolenMasterOfRedis() throws Exception {
+        new RedisRun().execute(Run::replaceArbiterCluster);
     }
 
     @Test
     void mysql80() throws Exception {
         Path home =
                 MysqlVersions.assume80().path().toRealPath().resolve("../..").normalize();
-        new SqlRun("mysql").execute("--bind-ro=" + home + ":/opt/mysql");
+        new SqlRun("mysql").execute(Run::rotateAndRebuild, "--bind-ro=" + home + ":/opt/mysql");
     }
 
     @Test
     void redis() throws Exception {
-        new RedisRun().execute();
+        new RedisRun().execute(Run::rotateAndRebuild);
+    }
+
+    /** What a test does with the adopted group. */
+    private interface Scenario {
+        void play(Run run) throws Exception;
     }
 
     /** The steps that all engines share. */
@@ -77,7 +92,7 @@ class RotatePasswordIT {
         /** Checks that the replication account can only replicate. */
         abstract void checkPrivileges(Credentials replication, int primary) throws Exception;
 
-        final void execute(String... options) throws Exception {
+        final void execute(Scenario scenario, String... options) throws Exception {
             RootPrivileges.assumeMounts("boot systemd containers");
             Path workDir = WorkDirectories.create("ha-arbiter-rotation-");
             System.out.println("logs are kept in " + workDir + " if this fails");
@@ -96,15 +111,64 @@ class RotatePasswordIT {
                 try {
                     hosts.next("hactl adopt", group);
                     awaitHealthy();
-                    checkAccounts();
-                    rotateUnderWrites();
-                    rotateWhileAMemberIsDown();
-                    rebuildAndFailOver();
+                    scenario.play(this);
                 } finally {
                     writer.destroyForcibly().waitFor();
                 }
             }
             WorkDirectories.delete(workDir);
+        }
+
+        private void rotateAndRebuild() throws Exception {
+            checkAccounts();
+            rotateUnderWrites();
+            rotateWhileAMemberIsDown();
+            rebuildAndFailOver();
+        }
+
+        /** Executes "Replacing a compromised arbiter cluster" of docs/how-to/security.md. */
+        private void replaceArbiterCluster() throws Exception {
+            Credentials stolenPassword = replicationAccount(1);
+            String master = "/var/lib/ha-arbiter/master";
+            run(3, "cp -a " + master + "/tls /srv/stolen");
+            String adminRequest =
+                    "curl --fail --insecure --max-time 10 --cert /srv/stolen/hactl.crt --key /srv/stolen/hactl.key https://"
+                            + TutorialHosts.address(3) + ":7301/v1/status";
+            assertThat(succeeds(3, adminRequest)).isTrue();
+            assertThat(succeeds(3, login(stolenPassword, primary(), true))).isTrue();
+
+            run(3, "hactl release " + group + " --yes");
+            hosts.onAll(n -> run(n, "ha-agent leave"));
+            run(
+                    3,
+                    "systemctl disable --now ha-master; mv " + master
+                            + " /etc/ha-arbiter/ha-master.yaml /etc/ha-arbiter/hactl.yaml /srv");
+            String join = run(3, "ha-master init --group " + group)
+                    .lines()
+                    .filter(line -> line.contains("ha-agent join"))
+                    .findFirst()
+                    .orElseThrow();
+            for (int n : TutorialHosts.ALL) {
+                run(n, join);
+            }
+            run(3, "hactl adopt " + group + " --yes");
+            awaitHealthy();
+            rotate();
+
+            Credentials current = replicationAccount(1);
+            for (int n : TutorialHosts.ALL) {
+                checkOnlyAccount(current, stolenPassword, n);
+                assertThat(run(n, listSessions())).doesNotContain(stolenPassword.user());
+                assertThat(run(n, "cat /var/lib/ha-arbiter/agent-" + group + "/tls/ca.crt"))
+                        .as("the CAs that an agent trusts")
+                        .doesNotContain(run(3, "cat /srv/stolen/ca.crt").strip());
+            }
+            assertThat(run(3, "cat " + master + "/tls/cluster-secret"))
+                    .isNotEqualTo(run(3, "cat /srv/stolen/cluster-secret"));
+            assertThat(succeeds(3, adminRequest))
+                    .as("a request with the stolen admin key")
+                    .isFalse();
+            checkWrites(TutorialHosts.ALL);
         }
 
         /** No secret that leaves a host opens an agent's account. */
