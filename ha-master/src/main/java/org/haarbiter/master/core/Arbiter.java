@@ -569,22 +569,24 @@ public final class Arbiter {
         } else if (released != null && settings.stamps().isEnabled()) {
             known.keySet().retainAll(released.members().keySet());
         }
-        // Another tool may have promoted a new server. Most reachable members must replicate from it, so that one
-        // cannot
-        // add voters.
+        // Another tool may have promoted a new server. It needs a majority, so that one member cannot add voters.
         List<MemberReport> voters = known.values().stream()
                 .filter(last -> nowNanos - last.arrivedNanos() < Nanos.ofMillis(settings.heartbeatTimeoutMillis()))
                 .map(ReceivedReport::report)
                 .toList();
-        all.forEach((member, last) -> {
-            if (2
-                            * voters.stream()
-                                    .filter(voter -> last.report().address().equals(voter.source()))
-                                    .count()
-                    > voters.size()) {
-                known.put(member, last);
+        for (ReceivedReport last : all.values()) {
+            long followers = voters.stream()
+                    .filter(voter -> last.report().address().equals(voter.source()))
+                    .count();
+            if (2 * followers > voters.size()) {
+                known.put(last.report().member(), last);
+            } else if (followers > 0
+                    && 2 * followers == voters.size()
+                    && !known.containsKey(last.report().member())) {
+                // Without that server, a former primary could win with its own vote.
+                return new TreeMap<>();
             }
-        });
+        }
         return known;
     }
 

@@ -172,6 +172,13 @@ class CompromisedAgentTest extends TenGroupFixture {
 
         assertThat(arbiter.reportsOf("g0")).containsKey("x1");
         assertThat(arbiter.reportsOfKnownMembers("g0", nanos())).containsOnlyKeys("a", "b", "c");
+
+        // Half of the reachable members follow the new name, so the old primary's own vote must not decide either.
+        agent(new MemberName("g0", "b")).set(LINE, "source", "x1");
+        agents.remove(new MemberName("g0", "c"));
+        nowMillis += 2 * TIMEOUT_MILLIS;
+        deliverHeartbeats();
+        assertThat(arbiter.reportsOfKnownMembers("g0", nanos())).isEmpty();
     }
 
     @Test
