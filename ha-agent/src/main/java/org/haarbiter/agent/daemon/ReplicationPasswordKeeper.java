@@ -209,7 +209,7 @@ final class ReplicationPasswordKeeper implements AutoCloseable {
             account.store(current.generation(), password);
             LOG.info("the replication account is now {}", account.current().user());
         }
-        if (current != null && step == Step.CREATE) {
+        if (current != null) {
             account.announce(account.credentials(current.generation(), password));
         }
         Server local = server;
@@ -227,7 +227,7 @@ final class ReplicationPasswordKeeper implements AutoCloseable {
             return idleNanos;
         }
         if (step == Step.DROP) {
-            accounts.dropOlderThan(current.generation());
+            accounts.dropReplacedBy(current.generation());
         }
         Channel channel = accounts.channel();
         complete(current, step == Step.SWITCH && channel != Channel.CURRENT ? Step.CREATE : current.step());

@@ -31,8 +31,8 @@ public interface ManagedAccounts {
      */
     void create(Credentials account) throws EngineException;
 
-    /** Drops or locks the accounts of all earlier generations, and closes their sessions. */
-    void dropOlderThan(long generation) throws EngineException;
+    /** Drops or locks the accounts that this generation {@linkplain ReplicationAccount#isReplacedBy replaces}, and closes their sessions. */
+    void dropReplacedBy(long generation) throws EngineException;
 
     /** Reads the state of the channel. Also throws if only an operator can replace its account. */
     Channel channel() throws EngineException;

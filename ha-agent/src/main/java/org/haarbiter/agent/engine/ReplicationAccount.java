@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.Locale;
 import java.util.Objects;
 import java.util.UUID;
@@ -37,8 +38,8 @@ public final class ReplicationAccount {
     /** Null until a managed account's file is first needed: a root process that reads the settings must not open it. */
     private volatile @Nullable Credentials current;
 
-    /** The account that a rotation is creating; null if none was announced to this process. */
-    private volatile @Nullable Credentials next;
+    /** The account of the leader's latest task; null until this process has fetched one. */
+    private volatile @Nullable Credentials announced;
 
     private ReplicationAccount(String baseName, @Nullable TlsDirectory directory, @Nullable Credentials current) {
         this.baseName = baseName;
@@ -99,13 +100,19 @@ public final class ReplicationAccount {
 
     /** True for a managed account that a replica must replace with {@link #current}. */
     public boolean isOutdated(String user) {
-        return isOlder(user, generation());
+        return isReplacedBy(user, generation());
     }
 
-    /** True for a managed account of a lower generation. */
-    public boolean isOlder(String user, long generation) {
+    /**
+     * True for a managed account that this generation replaces: an older one, or one from the future that the leader does not know. A
+     * compromised arbiter cluster can leave such an account behind, and no rotation would ever overtake it.
+     */
+    public boolean isReplacedBy(String user, long generation) {
         long own = generationOf(user);
-        return own >= 0 && own < generation;
+        boolean planted = announced != null
+                && own > generationOf(newest().user())
+                && own > Instant.now().getEpochSecond();
+        return own >= 0 && (own < generation || planted);
     }
 
     /** The managed account of a generation. */
@@ -119,15 +126,15 @@ public final class ReplicationAccount {
         return known != null ? known : load();
     }
 
-    /** Records, in memory, the account that a rotation is creating. */
+    /** Records, in memory, the account of the leader's task. A rotation may still be creating it. */
     public void announce(Credentials account) {
-        next = account;
+        announced = account;
     }
 
     /** The account that a rotation is creating, or else {@link #current}. Only this one may clone a MySQL server. */
     public Credentials newest() {
-        Credentials announced = next;
-        return announced != null && generationOf(announced.user()) > generation() ? announced : current();
+        Credentials next = announced;
+        return next != null && generationOf(next.user()) > generation() ? next : current();
     }
 
     private synchronized Credentials load() {

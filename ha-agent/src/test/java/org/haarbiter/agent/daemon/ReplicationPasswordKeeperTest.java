@@ -96,6 +96,22 @@ class ReplicationPasswordKeeperTest {
         assertThat(keeper.problem()).asString().contains("older password");
     }
 
+    @Test
+    void accountFromTheFutureIsReplacedUnlessTheLeaderAnnouncesIt() {
+        ReplicationAccount account = server.account();
+        String future = account.credentials(9_000_000_001L, "").user();
+        assertThat(account.isReplacedBy(future, 1))
+                .as("before the leader's first task")
+                .isFalse();
+        assign(1, Step.DROP);
+        assertThat(account.isOutdated(future)).isTrue();
+        assertThat(account.isOutdated(SECOND))
+                .as("an account that a rebuild may bring before its task arrives")
+                .isFalse();
+        assign(9_000_000_001L, Step.CREATE);
+        assertThat(account.isOutdated(future)).isFalse();
+    }
+
     private ReplicationAccount storedAccount() {
         return ReplicationAccount.managed("repl", new TlsDirectory(directory));
     }
@@ -150,7 +166,7 @@ class ReplicationPasswordKeeperTest {
         }
 
         @Override
-        public void dropOlderThan(long generation) {
+        public void dropReplacedBy(long generation) {
             users.removeIf(user -> account.generationOf(user) < generation);
         }
 

@@ -36,7 +36,7 @@ final class SqlManagedAccounts implements ManagedAccounts {
     private final LocalServer local;
     private final boolean mysql;
 
-    /** The hash after the last repair. A login that an anonymous account intercepts would otherwise cause endless repairs. */
+    /** The hash after the last repair, if an anonymous MySQL account may intercept the test login. That would cause endless repairs. */
     private @Nullable String repairedHash;
 
     private interface Task<T> {
@@ -74,7 +74,7 @@ final class SqlManagedAccounts implements ManagedAccounts {
             }
             if (mysql) {
                 // A clone includes mysql.slave_master_info, where the next step stores the new password.
-                olderUsers(session, "mysql.global_grants WHERE PRIV='BACKUP_ADMIN'", newestGeneration(), deadline)
+                replacedUsers(session, "mysql.global_grants WHERE PRIV='BACKUP_ADMIN'", newestGeneration(), deadline)
                         .forEach(user -> changes.add(SqlAccounts.revokeClone(user)));
             }
             // An attacker who has changed the password could also hold the backup lock against its repair.
@@ -82,7 +82,11 @@ final class SqlManagedAccounts implements ManagedAccounts {
             change(session, changes, closeBelow, deadline);
             closeBackupSessions(session, newestGeneration(), deadline);
             if (repair) {
-                repairedHash = storedHash(session, account, deadline);
+                boolean intercepted = mysql
+                        && !session.run("SELECT 1 FROM mysql.user WHERE User=''", deadline)
+                                .get(0)
+                                .isEmpty();
+                repairedHash = intercepted ? storedHash(session, account, deadline) : null;
             }
             return changes;
         });
@@ -130,12 +134,12 @@ final class SqlManagedAccounts implements ManagedAccounts {
      * has dropped the account, and no member knows when all others have applied it.
      */
     @Override
-    public void dropOlderThan(long generation) throws EngineException {
+    public void dropReplacedBy(long generation) throws EngineException {
         withSession("locking the older accounts", (session, deadline) -> {
             String unlocked = mysql
                     ? "mysql.user WHERE account_locked='N'"
                     : "mysql.global_priv WHERE IFNULL(JSON_VALUE(Priv, '$.account_locked'), '0') NOT IN ('1', 'true')";
-            List<String> locks = olderUsers(session, unlocked, generation, deadline).stream()
+            List<String> locks = replacedUsers(session, unlocked, generation, deadline).stream()
                     .map(SqlAccounts::lockReplication)
                     .toList();
             change(session, locks, newestGeneration(), deadline);
@@ -149,13 +153,13 @@ final class SqlManagedAccounts implements ManagedAccounts {
         });
     }
 
-    private List<String> olderUsers(MysqlConnection session, String tableAndCondition, long generation, long deadline)
-            throws MysqlException {
+    private List<String> replacedUsers(
+            MysqlConnection session, String tableAndCondition, long generation, long deadline) throws MysqlException {
         QueryResult users = session.run("SELECT User FROM " + tableAndCondition + " AND Host='%'", deadline)
                 .get(0);
         return IntStream.range(0, users.size())
                 .mapToObj(row -> users.text(row, 0))
-                .filter(user -> account().isOlder(user, generation))
+                .filter(user -> account().isReplacedBy(user, generation))
                 .toList();
     }
 
@@ -180,7 +184,7 @@ final class SqlManagedAccounts implements ManagedAccounts {
             throws MysqlException {
         QueryResult sessions = session.run(sessionsSql, deadline).get(0);
         for (int i = 0; i < sessions.size(); i++) {
-            if (account().isOlder(sessions.text(i, "USER"), generation)) {
+            if (account().isReplacedBy(sessions.text(i, "USER"), generation)) {
                 try {
                     session.run("KILL " + sessions.number(i, "ID", 0), deadline);
                 } catch (MysqlException e) {

@@ -55,9 +55,9 @@ final class RedisManagedAccounts implements ManagedAccounts, AutoCloseable {
 
     /** Redis closes the connections of an account that it deletes. */
     @Override
-    public void dropOlderThan(long generation) throws EngineException {
+    public void dropReplacedBy(long generation) throws EngineException {
         for (String user : users()) {
-            if (account.isOlder(user, generation)) {
+            if (account.isReplacedBy(user, generation)) {
                 call("ACL", "DELUSER", user);
                 onChange.run();
             }

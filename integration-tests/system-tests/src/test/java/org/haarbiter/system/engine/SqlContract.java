@@ -540,9 +540,9 @@ abstract class SqlContract extends EngineContract<SqlServer> {
                         .hasMessageContaining("BACKUP_ADMIN");
             }
 
-            accountsOf(joined.get(1)).dropOlderThan(2);
+            accountsOf(joined.get(1)).dropReplacedBy(2);
             statement.execute(setPassword);
-            accountsOf(joined.get(0)).dropOlderThan(2);
+            accountsOf(joined.get(0)).dropReplacedBy(2);
             assertThatThrownBy(() -> statement.execute("DO 0")).isInstanceOf(SQLException.class);
         }
         nodes.get(0).write(3);

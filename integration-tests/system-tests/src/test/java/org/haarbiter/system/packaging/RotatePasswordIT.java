@@ -83,6 +83,9 @@ class RotatePasswordIT {
         /** The command that logs in to this host's server, and keeps its session. */
         abstract String holdSession(Credentials account, int host);
 
+        /** The command that creates a replication account on one server. */
+        abstract String createAccount(Credentials account);
+
         /** The command that lists the sessions with their accounts. */
         abstract String listSessions();
 
@@ -139,6 +142,11 @@ class RotatePasswordIT {
 
             run(3, "hactl release " + group + " --yes");
             hosts.onAll(n -> run(n, "ha-agent leave"));
+            // The attacker has had the agents create an account of a far later generation, which 'leave' keeps while it
+            // is in use.
+            Credentials planted = new Credentials("ha_repl_9000000001", "Planted-pass-1");
+            hosts.onAll(n -> run(n, createAccount(planted)));
+            assertThat(succeeds(3, login(planted, 1, true))).isTrue();
             run(
                     3,
                     "systemctl disable --now ha-master; mv " + master
@@ -158,6 +166,7 @@ class RotatePasswordIT {
             Credentials current = replicationAccount(1);
             for (int n : TutorialHosts.ALL) {
                 checkOnlyAccount(current, stolenPassword, n);
+                checkOnlyAccount(current, planted, n);
                 assertThat(run(n, listSessions())).doesNotContain(stolenPassword.user());
                 assertThat(run(n, "cat /var/lib/ha-arbiter/agent-" + group + "/tls/ca.crt"))
                         .as("the CAs that an agent trusts")
@@ -394,6 +403,12 @@ class RotatePasswordIT {
         }
 
         @Override
+        String createAccount(Credentials account) {
+            return "mariadb -e \"SET sql_log_bin=0; GRANT REPLICATION SLAVE ON *.* TO " + account.user()
+                    + " IDENTIFIED BY '" + account.password() + "'\"";
+        }
+
+        @Override
         String listSessions() {
             return "mariadb -Ne \"SELECT USER, INFO FROM information_schema.PROCESSLIST WHERE COMMAND<>'Killed'\"";
         }
@@ -461,6 +476,11 @@ class RotatePasswordIT {
         @Override
         String holdSession(Credentials account, int host) {
             return client(account, host) + " -r -1 -i 1 PING";
+        }
+
+        @Override
+        String createAccount(Credentials account) {
+            return ADMIN + "ACL SETUSER " + account.user() + " on '>" + account.password() + "' +psync +ping";
         }
 
         @Override
