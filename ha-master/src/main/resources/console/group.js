@@ -85,11 +85,11 @@ function actions(group) {
 /** @param {any} group */
 function settings({name, settings: {policy, trafficClasses: classes}, guarantees: {unit}}) {
   const subject = {group: name};
-  const values = {durability: policy.durability, lag: String(policy.maxLagMillis || ''), priority: String(policy.priority), drills: policy.drills, rebuild: policy.rebuild, sitePolicy: policy.sitePolicy, catchUp: String(policy.catchUpTimeoutMillis)};
+  const values = {durability: policy.durability, lag: String(policy.maxLagMillis || ''), priority: String(policy.priority), drills: policy.drills, rebuild: policy.rebuild, survive: policy.survive, sitePolicy: policy.sitePolicy, catchUp: String(policy.catchUpTimeoutMillis)};
   const limits = [policy.maxLagMillis && duration(policy.maxLagMillis), policy.maxLagTransactions && `${policy.maxLagTransactions} ${unit}`].filter(Boolean).join(' and ');
   return html`<h2>Settings</h2><dl><dt>Durability</dt><dd>${policy.durability}${limits && ` to ${limits}`}</dd><dt>Without a sync replica</dt><dd>${policy.onNoSyncReplica}</dd>
     <dt>Priority</dt><dd>${policy.priority}</dd><dt>Drills</dt><dd>${policy.drills}</dd><dt>Rebuild</dt><dd>${policy.rebuild}</dd>
-    <dt>Site policy</dt><dd>${policy.sitePolicy}</dd><dt>Catch-up timeout</dt><dd>${duration(policy.catchUpTimeoutMillis)}</dd></dl>
+    <dt>Must survive</dt><dd>${policy.survive}</dd><dt>Site policy</dt><dd>${policy.sitePolicy}</dd><dt>Catch-up timeout</dt><dd>${duration(policy.catchUpTimeoutMillis)}</dd></dl>
     ${classes?.length ? table('Traffic classes', ['Traffic class', 'Resolves to', 'Actions'], classes.map(item => [item.name, item.pins.join(', ') || item.target, button('remove-traffic-class', {...subject, name: item.name})])) : nothing}
     <p class="actions">${button('set-policy', {...subject, values})}${button('set-traffic-class', subject)}${button('delete-group', subject)}</p>`;
 }

@@ -63,7 +63,8 @@ record GroupDiff(PolicyPatch policy, List<TrafficClassSpec> upserted, List<Strin
                         currentPolicy.catchUpTimeoutMillis(),
                         desiredPolicy.catchUpTimeoutMillis()),
                 diffPriorities(lines, currentPolicy.promotionPriorities(), desiredPolicy.promotionPriorities()),
-                diffField(lines, "rebuild", currentPolicy.rebuild(), desiredPolicy.rebuild()));
+                diffField(lines, "rebuild", currentPolicy.rebuild(), desiredPolicy.rebuild()),
+                diffField(lines, "survive", currentPolicy.survive(), desiredPolicy.survive()));
         List<TrafficClassSpec> upserted = new ArrayList<>();
         List<String> removed = new ArrayList<>();
         if (desired.trafficClasses() != null) {

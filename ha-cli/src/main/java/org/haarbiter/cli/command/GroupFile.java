@@ -50,6 +50,12 @@ final class GroupFile {
         AUTOMATIC
     }
 
+    private enum Survive {
+        AUTO,
+        HOST,
+        SITE
+    }
+
     private enum SitePolicy {
         ANY,
         PREFER_SAME,
@@ -149,7 +155,8 @@ final class GroupFile {
                                 section.longAt("catch-up-timeout-millis", 0, PolicyPatch.MAX_CATCH_UP_TIMEOUT_MILLIS))
                         : defaults.catchUpTimeoutMillis(),
                 priorities,
-                section.has("rebuild") ? kebab(section.oneOf("rebuild", Rebuild.class)) : defaults.rebuild());
+                section.has("rebuild") ? kebab(section.oneOf("rebuild", Rebuild.class)) : defaults.rebuild(),
+                section.has("survive") ? kebab(section.oneOf("survive", Survive.class)) : defaults.survive());
     }
 
     private static SortedMap<String, Long> priorities(SettingsSection group) {

@@ -86,6 +86,14 @@ final class PolicyOptions {
                             + " with hactl rebuild. automatic: the arbiter, after saving the member's errant transactions.")
     private @Nullable String rebuild;
 
+    @Option(
+            names = "--survive",
+            paramLabel = "FAILURE",
+            description =
+                    "What the group must survive. host: any replica acknowledges commits. site: replicas in another site do."
+                            + " auto: site if the members are in several sites.")
+    private @Nullable String survive;
+
     PolicyPatch toPatch() {
         return new PolicyPatch(
                 durability,
@@ -97,6 +105,7 @@ final class PolicyOptions {
                 sitePolicy,
                 catchUpTimeoutMillis,
                 promotionPriorities == null ? null : new TreeMap<>(promotionPriorities),
-                rebuild);
+                rebuild,
+                survive);
     }
 }

@@ -21,6 +21,8 @@ import org.jspecify.annotations.Nullable;
  *     members are left unchanged
  * @param rebuild who rebuilds a member that has diverged or is missing purged transactions: {@code manual} or
  *     {@code automatic}
+ * @param survive what the group must survive: {@code host}, {@code site}, or {@code auto} for {@code site} if its members are in
+ *     several sites
  */
 public record PolicyPatch(
         @Nullable String durability,
@@ -32,7 +34,8 @@ public record PolicyPatch(
         @Nullable String sitePolicy,
         @Nullable Long catchUpTimeoutMillis,
         @Nullable SortedMap<String, Long> promotionPriorities,
-        @Nullable String rebuild) {
+        @Nullable String rebuild,
+        @Nullable String survive) {
 
     /** The promotion priority of a member that has none configured; the same as Redis's default replica-priority. */
     public static final long DEFAULT_PROMOTION_PRIORITY = 100;
@@ -44,5 +47,6 @@ public record PolicyPatch(
     public static final long MAX_CATCH_UP_TIMEOUT_MILLIS = 600_000;
 
     /** Changes nothing. */
-    public static final PolicyPatch NONE = new PolicyPatch(null, null, null, null, null, null, null, null, null, null);
+    public static final PolicyPatch NONE =
+            new PolicyPatch(null, null, null, null, null, null, null, null, null, null, null);
 }

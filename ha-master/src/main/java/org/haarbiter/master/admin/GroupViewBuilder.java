@@ -243,7 +243,8 @@ final class GroupViewBuilder {
                         policy.promotion().sitePolicy().label(),
                         policy.promotion().catchUpTimeoutMillis(),
                         policy.promotion().priorities(),
-                        Views.label(policy.rebuild())),
+                        Views.label(policy.rebuild()),
+                        Views.label(policy.survive())),
                 classes);
     }
 

@@ -48,6 +48,7 @@ import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.PromotionPolicy;
 import org.haarbiter.master.core.state.QuorumTopology;
 import org.haarbiter.master.core.state.RebuildPolicy;
+import org.haarbiter.master.core.state.Survival;
 import org.haarbiter.master.dns.EmbeddedDnsSettings;
 import org.haarbiter.master.hooks.HookSettings;
 import org.haarbiter.master.raft.JraftNode;
@@ -548,7 +549,9 @@ public record MasterSettings(
                         PolicyPatch.MAX_CATCH_UP_TIMEOUT_MILLIS),
                 PromotionPolicy.DEFAULT.priorities());
         return new DefaultPolicies(
-                defaults.withPromotion(promotion).withRebuild(rebuild),
+                defaults.withPromotion(promotion)
+                        .withRebuild(rebuild)
+                        .withSurvive(root.oneOf("survive", Survival.AUTO)),
                 (problem == null ? asynchronous : fallback).withPromotion(promotion),
                 policy(root.section("elasticsearch"), timing, Policy.LOSSLESS).withPromotion(promotion),
                 root.oneOf("adoption", AdoptionMode.MANUAL));

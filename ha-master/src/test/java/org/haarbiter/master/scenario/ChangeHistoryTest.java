@@ -71,7 +71,17 @@ class ChangeHistoryTest extends TenGroupFixture {
         return new AdminCommand.SetPolicy(
                 "g0",
                 new PolicyPatch(
-                        null, null, null, null, priority, "kill", "prefer-same", null, new TreeMap<>(priorities), null),
+                        null,
+                        null,
+                        null,
+                        null,
+                        priority,
+                        "kill",
+                        "prefer-same",
+                        null,
+                        new TreeMap<>(priorities),
+                        null,
+                        null),
                 WHO,
                 WHY);
     }

@@ -66,7 +66,17 @@ final class CatchUpFaults {
                 ? SitePolicy.ANY
                 : random.percent(60) ? SitePolicy.PREFER_SAME : SitePolicy.SAME_ONLY;
         PolicyPatch patch = new PolicyPatch(
-                null, null, null, null, null, null, sitePolicy.label(), 20L + random.nextInt(1_500), priorities, null);
+                null,
+                null,
+                null,
+                null,
+                null,
+                null,
+                sitePolicy.label(),
+                20L + random.nextInt(1_500),
+                priorities,
+                null,
+                null);
         world.command(new AdminCommand.SetPolicy(group.name, patch, "operator", "latency"));
         cut(primary.name, preferred);
         schedule(100, 450, () -> {

@@ -941,6 +941,7 @@ final class FaultInjector {
                         null,
                         null,
                         null,
+                        null,
                         null),
                 "operator",
                 "test"));

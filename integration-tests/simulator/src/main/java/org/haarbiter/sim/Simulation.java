@@ -24,6 +24,7 @@ import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.PromotionPolicy;
 import org.haarbiter.master.core.state.RebuildPolicy;
 import org.haarbiter.master.core.state.SitePolicy;
+import org.haarbiter.master.core.state.Survival;
 import org.jspecify.annotations.Nullable;
 
 /** One simulation run from one seed. It injects faults, then heals them all and checks that every group recovers. */
@@ -207,7 +208,8 @@ public final class Simulation {
                     Policy.DEFAULT_PRIORITY,
                     DrillPolicy.KILL,
                     PromotionPolicy.DEFAULT,
-                    RebuildPolicy.MANUAL);
+                    RebuildPolicy.MANUAL,
+                    Survival.AUTO);
         }
         return random.percent(50)
                 ? Policy.AVAILABLE
@@ -219,7 +221,8 @@ public final class Simulation {
                         Policy.DEFAULT_PRIORITY,
                         DrillPolicy.KILL,
                         PromotionPolicy.DEFAULT,
-                        RebuildPolicy.MANUAL);
+                        RebuildPolicy.MANUAL,
+                        Survival.AUTO);
     }
 
     private static Policy randomAsyncPolicy(SeededRandom random) {
@@ -233,7 +236,8 @@ public final class Simulation {
                         Policy.DEFAULT_PRIORITY,
                         DrillPolicy.KILL,
                         PromotionPolicy.DEFAULT,
-                        RebuildPolicy.MANUAL);
+                        RebuildPolicy.MANUAL,
+                        Survival.AUTO);
     }
 
     private static void runPhases(Set<ExtraFaults> extras, World world, SeededRandom random, boolean massFailure) {

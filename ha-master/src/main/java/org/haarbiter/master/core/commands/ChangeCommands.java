@@ -115,7 +115,8 @@ public final class ChangeCommands {
                 CommandArguments.label(to.promotion().sitePolicy()),
                 to.promotion().catchUpTimeoutMillis(),
                 priorities,
-                CommandArguments.label(to.rebuild()));
+                CommandArguments.label(to.rebuild()),
+                CommandArguments.label(to.survive()));
     }
 
     /** Rejects an undo for which {@link #resolve} has no command. */

@@ -28,6 +28,7 @@ import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
 import org.haarbiter.master.core.state.RebuildPolicy;
 import org.haarbiter.master.core.state.SitePolicy;
 import org.haarbiter.master.core.state.StaticRecords;
+import org.haarbiter.master.core.state.Survival;
 import org.haarbiter.master.core.state.TrafficClass;
 import org.jspecify.annotations.Nullable;
 
@@ -44,7 +45,8 @@ public final class CommandArguments {
             @Nullable NoSyncReplicaPolicy onNoSyncReplica,
             @Nullable DrillPolicy drills,
             @Nullable SitePolicy sitePolicy,
-            @Nullable RebuildPolicy rebuild) {}
+            @Nullable RebuildPolicy rebuild,
+            @Nullable Survival survive) {}
 
     static PolicyModes policyModes(PolicyPatch patch) {
         checkRange("catchUpTimeoutMillis", patch.catchUpTimeoutMillis(), PolicyPatch.MAX_CATCH_UP_TIMEOUT_MILLIS);
@@ -59,7 +61,8 @@ public final class CommandArguments {
                 parseOptionalEnum("onNoSyncReplica", patch.onNoSyncReplica(), NoSyncReplicaPolicy.values()),
                 parseOptionalEnum("drills", patch.drills(), DrillPolicy.values()),
                 parseOptionalEnum("sitePolicy", patch.sitePolicy(), SitePolicy.values()),
-                parseOptionalEnum("rebuild", patch.rebuild(), RebuildPolicy.values()));
+                parseOptionalEnum("rebuild", patch.rebuild(), RebuildPolicy.values()),
+                parseOptionalEnum("survive", patch.survive(), Survival.values()));
     }
 
     private static void checkRange(String field, @Nullable Long value, long max) {

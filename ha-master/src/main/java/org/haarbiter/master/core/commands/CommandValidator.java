@@ -199,7 +199,8 @@ public final class CommandValidator {
                         (int) priority,
                         drills,
                         applyPromotionChange(before.promotion(), patch, modes.sitePolicy()),
-                        rebuild),
+                        rebuild,
+                        modes.survive() == null ? before.survive() : modes.survive()),
                 "");
     }
 

@@ -62,7 +62,8 @@ public record DefaultPolicies(Policy semiSync, Policy asynchronous, Policy strea
                     asynchronous.priority(),
                     asynchronous.drills(),
                     asynchronous.promotion(),
-                    RebuildPolicy.defaultFor(kind));
+                    RebuildPolicy.defaultFor(kind),
+                    asynchronous.survive());
         }
         if (kind.streamed()) {
             return streamed.withRebuild(RebuildPolicy.defaultFor(kind));

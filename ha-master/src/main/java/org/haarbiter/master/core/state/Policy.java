@@ -18,6 +18,7 @@ import org.jspecify.annotations.Nullable;
  * @param drills the drills that the group allows
  * @param promotion which member should take over
  * @param rebuild who rebuilds a member that has diverged or is missing purged transactions
+ * @param survive the largest failure that the group must survive
  */
 public record Policy(
         Durability durability,
@@ -27,8 +28,8 @@ public record Policy(
         int priority,
         DrillPolicy drills,
         PromotionPolicy promotion,
-        RebuildPolicy rebuild) {
-
+        RebuildPolicy rebuild,
+        Survival survive) {
     /** The priority of a group that has none configured. */
     public static final int DEFAULT_PRIORITY = 5;
 
@@ -57,7 +58,8 @@ public record Policy(
                 priority,
                 DrillPolicy.NONE,
                 PromotionPolicy.DEFAULT,
-                RebuildPolicy.MANUAL);
+                RebuildPolicy.MANUAL,
+                Survival.AUTO);
     }
 
     /** The reason why these values are not a valid policy; null if they are valid. */
@@ -87,19 +89,49 @@ public record Policy(
     /** A copy of this policy with another time limit for a candidate's lag. */
     public Policy withMaxLagMillis(long millis) {
         return new Policy(
-                durability, millis, maxLagTransactions, onNoSyncReplica, priority, drills, promotion, rebuild);
+                durability, millis, maxLagTransactions, onNoSyncReplica, priority, drills, promotion, rebuild, survive);
     }
 
     /** A copy of this policy with another promotion policy. */
     public Policy withPromotion(PromotionPolicy newPromotion) {
         return new Policy(
-                durability, maxLagMillis, maxLagTransactions, onNoSyncReplica, priority, drills, newPromotion, rebuild);
+                durability,
+                maxLagMillis,
+                maxLagTransactions,
+                onNoSyncReplica,
+                priority,
+                drills,
+                newPromotion,
+                rebuild,
+                survive);
     }
 
     /** A copy of this policy with another rebuild policy. */
     public Policy withRebuild(RebuildPolicy newRebuild) {
         return new Policy(
-                durability, maxLagMillis, maxLagTransactions, onNoSyncReplica, priority, drills, promotion, newRebuild);
+                durability,
+                maxLagMillis,
+                maxLagTransactions,
+                onNoSyncReplica,
+                priority,
+                drills,
+                promotion,
+                newRebuild,
+                survive);
+    }
+
+    /** A copy of this policy that must survive another failure. */
+    public Policy withSurvive(Survival failure) {
+        return new Policy(
+                durability,
+                maxLagMillis,
+                maxLagTransactions,
+                onNoSyncReplica,
+                priority,
+                drills,
+                promotion,
+                rebuild,
+                failure);
     }
 
     /** The durability with its limits, as text for operators. */
@@ -107,6 +139,7 @@ public record Policy(
         return describeDurability(kind)
                 + (priority == DEFAULT_PRIORITY ? "" : ", priority " + priority)
                 + (drills == DrillPolicy.NONE ? "" : ", drills " + drills.name().toLowerCase(Locale.ROOT))
+                + (survive == Survival.AUTO ? "" : ", survive " + survive.name().toLowerCase(Locale.ROOT))
                 + promotion.describe()
                 + (rebuild == RebuildPolicy.defaultFor(kind)
                         ? ""

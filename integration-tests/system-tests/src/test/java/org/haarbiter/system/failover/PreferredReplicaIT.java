@@ -52,6 +52,7 @@ class PreferredReplicaIT {
                     null,
                     60_000L,
                     new TreeMap<>(Map.of(preferred.name(), 10L)),
+                    null,
                     null);
             cluster.api().command(new AdminCommand.SetPolicy(GROUP, patch, "test", "it is the larger host"));
             write(client, primary, 1, 10);
