@@ -131,6 +131,11 @@ final class HeartbeatTracker {
         return probedAfterSequence;
     }
 
+    /** When the latest response was accepted. */
+    long acceptedNanos() {
+        return acceptedNanos;
+    }
+
     /** The term of the leader whose goal was accepted last. */
     long term() {
         return term;

@@ -54,6 +54,7 @@ final class LastReport {
                         != current.peerLeaseStatus().leaseGranted()
                 || before.agentStatus().requestedLeaseMillis()
                         != current.agentStatus().requestedLeaseMillis()
+                || before.agentStatus().acksDisabled() != current.agentStatus().acksDisabled()
                 || before.agentStatus().primaryUnreachableEpoch()
                         != current.agentStatus().primaryUnreachableEpoch()
                 || !Objects.equals(before.node(), current.node());

@@ -29,6 +29,7 @@ final class Reconciler {
     private final FencingPolicy fencingPolicy;
     private final DataCompleteness completeness;
     private final AckTracker acks;
+    private final AckLease ackLease;
     private final ClientEviction eviction;
     private final RevertedSettings drifts = new RevertedSettings();
 
@@ -51,6 +52,9 @@ final class Reconciler {
     private boolean movedDuringStep;
 
     private @Nullable Step lastFollow;
+
+    /** True if the latest follow step turned the acks off, and has succeeded. */
+    private boolean followsWithoutAcks;
 
     private @Nullable Step lastStep;
     private long retryNanos = Long.MIN_VALUE;
@@ -98,6 +102,7 @@ final class Reconciler {
         this.completeness = completeness;
         this.eviction = eviction;
         this.acks = new AckTracker(heartbeats);
+        this.ackLease = new AckLease(timeouts.leaseMillis());
         this.state = EnforcementState.initial(leftWritable);
     }
 
@@ -129,6 +134,15 @@ final class Reconciler {
      */
     long reportedFencedEpoch() {
         return fencedPositionStale ? 0 : state.fencedEpoch();
+    }
+
+    /** See {@link org.haarbiter.common.model.AgentStatus#acksDisabled}. Model rule: {@code LEAVE_CONFIRMED}. */
+    boolean acksDisabled(Observation server, @Nullable Goal goal) {
+        return followsWithoutAcks
+                && !server.sendsAcks()
+                && goal != null
+                && goal.target() instanceof RoleGoal.Replica replica
+                && !replica.sendsAcks();
     }
 
     boolean isFencing() {
@@ -245,6 +259,7 @@ final class Reconciler {
     void reset() {
         state = state.reset();
         lastFollow = null;
+        followsWithoutAcks = false;
         unconfirmed = null;
         lastStep = null;
     }
@@ -321,6 +336,7 @@ final class Reconciler {
         rebuildAttempted |= step instanceof Step.Rebuild && goal.isAutomaticRebuild();
         if (step instanceof Step.Follow) {
             completeness.onFollow();
+            followsWithoutAcks = false;
             movedDuringStep = false;
         }
         runningStep = step;
@@ -390,6 +406,11 @@ final class Reconciler {
             case KILLED -> new Step.Kill(goal.epoch());
             case REPLICA -> {
                 RoleGoal.Replica replica = (RoleGoal.Replica) goal.target();
+                if (replica.sendsAcks()
+                        && capabilities.protocol().gtidBased()
+                        && ackLease.hasExpired(server, heartbeats.acceptedNanos(), nowNanos)) {
+                    yield state.sealedEpoch() == goal.epoch() ? null : new Step.Seal(goal.epoch());
+                }
                 HostPort source = replica.source();
                 boolean reconnect = source.equals(movedSource);
                 Step.Follow follow =
@@ -580,6 +601,7 @@ final class Reconciler {
             case SET_REQUIRED_ACKS -> acks.recordRequiredAcks(((Step.SetRequiredAcks) step).requiredAcks(), nowNanos);
             case FOLLOW -> {
                 lastFollow = step;
+                followsWithoutAcks = !((Step.Follow) step).request().sendsAcks();
                 movedSource = movedDuringStep ? movedSource : null;
             }
             case FINISH_PROMOTION -> state = state.afterPromotionFinished(step.epoch());

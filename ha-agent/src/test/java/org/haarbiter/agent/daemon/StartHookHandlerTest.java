@@ -90,7 +90,7 @@ class StartHookHandlerTest {
                 MemberReport.DataStatus.COMPLETE,
                 100,
                 PeerLeaseStatus.NONE,
-                new AgentStatus(EpochStamp.NONE, 0, 0, ""),
+                new AgentStatus(EpochStamp.NONE, 0, 0, "", false),
                 WatchdogStatus.NONE,
                 null,
                 List.of(),

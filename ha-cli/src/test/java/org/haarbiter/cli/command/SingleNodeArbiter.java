@@ -187,7 +187,7 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
                             MemberReport.DataStatus.COMPLETE,
                             100,
                             new PeerLeaseStatus(new HostPort("127.0.0.1", 7401), peerNames, epoch, false, -1),
-                            new AgentStatus(EpochStamp.NONE, 0, 0, ""),
+                            new AgentStatus(EpochStamp.NONE, 0, 0, "", false),
                             watchdog,
                             null,
                             List.of(),

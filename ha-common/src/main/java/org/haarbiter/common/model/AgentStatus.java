@@ -8,6 +8,11 @@ package org.haarbiter.common.model;
  * @param primaryUnreachableEpoch the epoch whose primary's host responds to none of this replica's probes; 0 if it
  *     responds or is not probed
  * @param commandFailure why the agent's last command to the server failed, as a sentence; empty if it did not
+ * @param acksDisabled true if the server replicates without acks, as the goal with this stamp says
  */
 public record AgentStatus(
-        EpochStamp stamp, long requestedLeaseMillis, long primaryUnreachableEpoch, String commandFailure) {}
+        EpochStamp stamp,
+        long requestedLeaseMillis,
+        long primaryUnreachableEpoch,
+        String commandFailure,
+        boolean acksDisabled) {}

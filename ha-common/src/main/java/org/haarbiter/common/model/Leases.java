@@ -7,6 +7,14 @@ public final class Leases {
     private Leases() {}
 
     /**
+     * The time without a master's response after which the agent of a sync replica seals it, if it has also had no contact with its source
+     * for a lease. The leader may then drop it from the sync set, so it must not reconnect without a new goal. In ms.
+     */
+    public static long ackLeaseMillis(long leaseMillis) {
+        return 2 * leaseMillis;
+    }
+
+    /**
      * How long after its lease expires a primary whose commits wait for acks may take to finish fencing. This is safe:
      * a replica is promoted only when enough replicas are sealed, after which no write on the old primary is
      * acknowledged. If an operator accepts data loss, that proof does not apply, and the masters also wait for this

@@ -442,7 +442,8 @@ public final class MessageDecoder {
                 bounded(
                         "report.agent_status.command_failure",
                         message.getCommandFailure(),
-                        WireLimits.MAX_PROBLEM_TEXT));
+                        WireLimits.MAX_PROBLEM_TEXT),
+                message.getAcksDisabled());
     }
 
     private static EpochStamp stamp(String field, EpochStampMessage message) throws WireException {

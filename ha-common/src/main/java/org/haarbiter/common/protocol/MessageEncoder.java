@@ -184,6 +184,7 @@ public final class MessageEncoder {
                 .setStamp(encode(status.stamp()))
                 .setRequestedLeaseMillis(status.requestedLeaseMillis())
                 .setPrimaryUnreachableEpoch(status.primaryUnreachableEpoch())
+                .setAcksDisabled(status.acksDisabled())
                 .setCommandFailure(TextSanitizer.truncate(status.commandFailure(), WireLimits.MAX_PROBLEM_TEXT))
                 .build();
     }

@@ -83,7 +83,7 @@ class MessageCodecTest {
                 MemberReport.DataStatus.COMPLETE,
                 0,
                 PeerLeaseStatus.NONE,
-                new AgentStatus(EpochStamp.NONE, 0, 0, ""),
+                new AgentStatus(EpochStamp.NONE, 0, 0, "", false),
                 WatchdogStatus.NONE,
                 null,
                 List.of(),

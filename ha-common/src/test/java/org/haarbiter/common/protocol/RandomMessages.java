@@ -105,7 +105,7 @@ public final class RandomMessages {
                         new PriorPosition(position(kind), count(), random.nextBoolean())),
                 random.nextInt(200),
                 new PeerLeaseStatus(orNull(hostPort()), names(), count(), random.nextBoolean(), count() - 1),
-                new AgentStatus(stamp(), count(), count(), text(200)),
+                new AgentStatus(stamp(), count(), count(), text(200), random.nextBoolean()),
                 new WatchdogStatus(pick(WatchdogStatus.Kind.values()), random.nextInt(100_000)),
                 kind.streamed() ? orNull(node()) : null,
                 random.nextBoolean()

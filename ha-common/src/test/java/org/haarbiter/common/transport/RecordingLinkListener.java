@@ -110,7 +110,7 @@ public final class RecordingLinkListener implements LinkServerListener, LinkClie
                         MemberReport.DataStatus.COMPLETE,
                         100,
                         PeerLeaseStatus.NONE,
-                        new AgentStatus(EpochStamp.NONE, 0, 0, ""),
+                        new AgentStatus(EpochStamp.NONE, 0, 0, "", false),
                         WatchdogStatus.NONE,
                         null,
                         List.of(),

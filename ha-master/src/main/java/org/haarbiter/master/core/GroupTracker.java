@@ -34,12 +34,14 @@ import org.haarbiter.master.core.rules.GoalPlanner;
 import org.haarbiter.master.core.rules.LogRecovery;
 import org.haarbiter.master.core.rules.ServingSelector;
 import org.haarbiter.master.core.rules.TransitionEffects;
+import org.haarbiter.master.core.state.AckRole;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.LogEntry;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.MemberEntries;
 import org.haarbiter.master.core.state.Phase;
+import org.haarbiter.master.core.state.PolicyEntries;
 import org.haarbiter.master.core.state.ServingMembers;
 import org.haarbiter.master.core.state.SwitchEntries;
 import org.haarbiter.master.core.state.Transition;
@@ -630,12 +632,14 @@ final class GroupTracker {
         return pending;
     }
 
-    /** True if the pending entry removes the member or marks it out of sync. */
+    /** True if the pending entry removes the member from the group or from the sync set. */
     private boolean isBeingRemoved(String member) {
         return (pending instanceof MemberEntries.MemberOutOfSync outOfSync
                         && outOfSync.member().equals(member))
                 || (pending instanceof MemberEntries.MemberRemoved removed
-                        && removed.member().equals(member));
+                        && removed.member().equals(member))
+                || (pending instanceof PolicyEntries.SyncReplicasChanged changed
+                        && changed.roles().get(member) == AckRole.ASYNC);
     }
 
     void onProposed(LogEntry entry, long nowNanos) {

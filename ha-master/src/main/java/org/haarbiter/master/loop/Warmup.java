@@ -241,7 +241,7 @@ public final class Warmup {
                     MemberReport.DataStatus.COMPLETE,
                     100,
                     new PeerLeaseStatus(address(memberNumber), List.of(), epoch, false, -1),
-                    new AgentStatus(group == null ? EpochStamp.NONE : group.stamp(), 0, 0, ""),
+                    new AgentStatus(group == null ? EpochStamp.NONE : group.stamp(), 0, 0, "", false),
                     WatchdogStatus.NONE,
                     null,
                     List.of(new ResourceUsage(ResourceUsage.Resource.DISK, 1, 2)),

@@ -41,6 +41,7 @@ import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.EnrollmentEntries;
 import org.haarbiter.master.core.state.Evacuation;
 import org.haarbiter.master.core.state.FleetEntries;
+import org.haarbiter.master.core.state.InitialAcks;
 import org.haarbiter.master.core.state.LogEntry;
 import org.haarbiter.master.core.state.MasterChange;
 import org.haarbiter.master.core.state.Member;
@@ -59,6 +60,7 @@ import org.haarbiter.master.core.state.ReportEntries;
 import org.haarbiter.master.core.state.ServingMembers;
 import org.haarbiter.master.core.state.SitePolicy;
 import org.haarbiter.master.core.state.StaticRecords;
+import org.haarbiter.master.core.state.Survival;
 import org.haarbiter.master.core.state.SwitchEntries;
 import org.haarbiter.master.core.state.TrafficClass;
 import org.haarbiter.master.core.state.Transition;
@@ -151,7 +153,8 @@ class StateCodecTest {
                                 5,
                                 DrillPolicy.KILL,
                                 new PromotionPolicy(SitePolicy.SAME_ONLY, 7, new TreeMap<>(Map.of("b", 10L))),
-                                RebuildPolicy.AUTOMATIC),
+                                RebuildPolicy.AUTOMATIC,
+                                Survival.AUTO),
                         "me",
                         "",
                         5),
@@ -340,6 +343,7 @@ class StateCodecTest {
                         0,
                         "",
                         new java.util.TreeSet<>(java.util.Set.of("c")),
+                        InitialAcks.UNCHANGED,
                         new Proof(Proof.Basis.SEALED_QUORUM, DataLoss.NONE, "proof"),
                         new TreeMap<>(Map.of("sealed", 12L)),
                         details,

@@ -28,6 +28,7 @@ import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Detection;
 import org.haarbiter.master.core.state.DnsEntries;
 import org.haarbiter.master.core.state.FleetEntries;
+import org.haarbiter.master.core.state.InitialAcks;
 import org.haarbiter.master.core.state.LogEntry;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.MemberEntries;
@@ -142,6 +143,7 @@ class ZoneBuilderTest {
                 0,
                 "",
                 new TreeSet<>(List.of("b", "c")),
+                InitialAcks.UNCHANGED,
                 new Proof(Proof.Basis.SEALED_QUORUM, DataLoss.NONE, "proof"),
                 new TreeMap<>(),
                 new TreeMap<>(),

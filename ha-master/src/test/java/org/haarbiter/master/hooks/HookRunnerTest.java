@@ -20,6 +20,7 @@ import org.haarbiter.master.core.state.Detection;
 import org.haarbiter.master.core.state.DnsEntries;
 import org.haarbiter.master.core.state.FleetEntries;
 import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.InitialAcks;
 import org.haarbiter.master.core.state.LogEntry;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.MemberEntries;
@@ -119,6 +120,7 @@ class HookRunnerTest {
                     0,
                     "",
                     new TreeSet<>(),
+                    InitialAcks.UNCHANGED,
                     new Proof(Proof.Basis.SEALED_QUORUM, DataLoss.NONE, "proof"),
                     new TreeMap<>(),
                     new TreeMap<>(),

@@ -57,6 +57,7 @@ import org.haarbiter.master.core.observed.RuleSettings;
 import org.haarbiter.master.core.rules.CommandOutcome;
 import org.haarbiter.master.core.rules.Explanation;
 import org.haarbiter.master.core.rules.Rule;
+import org.haarbiter.master.core.state.AckRole;
 import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.DnsEntries;
@@ -67,6 +68,7 @@ import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Invariants;
 import org.haarbiter.master.core.state.LogEntry;
 import org.haarbiter.master.core.state.Member;
+import org.haarbiter.master.core.state.MembershipStatus;
 import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
 import org.haarbiter.master.core.state.PendingHooks;
 import org.haarbiter.master.core.state.Phase;
@@ -251,7 +253,8 @@ final class MasterScenario {
                                         null,
                                         null,
                                         null,
-                                        line.argument(0, "rebuild policy")),
+                                        line.argument(0, "rebuild policy"),
+                                        null),
                                 "ann",
                                 "unattended repair"));
             case "drills" -> {
@@ -268,6 +271,7 @@ final class MasterScenario {
                                         null,
                                         null,
                                         drills.name().toLowerCase(Locale.ROOT),
+                                        null,
                                         null,
                                         null,
                                         null,
@@ -748,6 +752,7 @@ final class MasterScenario {
                                 null,
                                 null,
                                 null,
+                                null,
                                 null),
                         "ann",
                         reason);
@@ -791,7 +796,7 @@ final class MasterScenario {
         return new AdminCommand.RegisterGroup(
                 GROUP,
                 new GroupRegistration("mysql", "mysql", members),
-                new PolicyPatch(durability, null, null, null, null, null, null, null, null, null),
+                new PolicyPatch(durability, null, null, null, null, null, null, null, null, null, null),
                 "ann",
                 "migration");
     }
@@ -799,16 +804,19 @@ final class MasterScenario {
     private static AdminCommand promotionCommand(ScenarioLine line) {
         TreeMap<String, Long> priorities = new TreeMap<>();
         String sitePolicy = null;
+        String survive = null;
         Long timeout = null;
         for (String token : line.arguments()) {
             String[] pair = line.pair(token);
             switch (pair[0]) {
                 case "site" -> sitePolicy = pair[1];
+                case "survive" -> survive = pair[1];
                 case "timeout" -> timeout = (long) line.millis(pair[1], "timeout");
                 default -> priorities.put(pair[0], (long) line.number(pair[1], "priority"));
             }
         }
-        PolicyPatch patch = new PolicyPatch(null, null, null, null, null, null, sitePolicy, timeout, priorities, null);
+        PolicyPatch patch =
+                new PolicyPatch(null, null, null, null, null, null, sitePolicy, timeout, priorities, null, survive);
         return new AdminCommand.SetPolicy(GROUP, patch, "ann", "latency");
     }
 
@@ -1138,7 +1146,10 @@ final class MasterScenario {
 
     private static String describeMember(Member member) {
         return member.name() + " "
-                + member.status().name().toLowerCase(Locale.ROOT).replace('_', '-');
+                + member.status().name().toLowerCase(Locale.ROOT).replace('_', '-')
+                + (member.status() == MembershipStatus.IN_SYNC && member.ackRole() != AckRole.SYNC
+                        ? " (" + member.ackRole().name().toLowerCase(Locale.ROOT) + ")"
+                        : "");
     }
 
     private static String describePhase(Phase phase) {

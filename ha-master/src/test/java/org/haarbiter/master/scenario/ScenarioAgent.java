@@ -25,6 +25,7 @@ import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ReplicaConnections;
 import org.haarbiter.common.model.ReplicationStatus;
+import org.haarbiter.common.model.RoleGoal;
 import org.haarbiter.common.model.ServerChange;
 import org.haarbiter.common.model.ServerChange.Method;
 import org.haarbiter.common.model.ServerState;
@@ -82,6 +83,7 @@ final class ScenarioAgent {
     private boolean applying = true;
     private long sourceLastSeenMillis = -1;
     private long primaryUnreachableEpoch;
+    private boolean acksDisabled;
     private long requestedLeaseMillis;
     private boolean sourceLost;
     private long lagMillis;
@@ -385,6 +387,7 @@ final class ScenarioAgent {
     /** The agent has converged to its goal. */
     void applyGoal(Goal goal) {
         runTask(goal.task());
+        acksDisabled = goal.target() instanceof RoleGoal.Replica replica && !replica.sendsAcks();
         if (goal.released()) {
             acceptedEpoch = 0;
             writableEpoch = 0;
@@ -541,7 +544,8 @@ final class ScenarioAgent {
                                 primaryUnreachableEpoch,
                                 reports(ProblemCode.AGENT_COMMAND_FAILED)
                                         ? problems.get(0).message()
-                                        : ""),
+                                        : "",
+                                acksDisabled),
                         WatchdogStatus.NONE,
                         node(),
                         List.of(),

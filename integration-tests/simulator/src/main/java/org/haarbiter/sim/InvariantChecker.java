@@ -354,7 +354,7 @@ final class InvariantChecker {
     }
 
     /**
-     * Checks what the lossless proof relies on: every acknowledged write is on W in-sync replicas, or within the minimum
+     * Checks what the lossless proof relies on: every acknowledged write is on W replicas of the sync set, or within the minimum
      * position. Only an acknowledgement or an entry can change that. A violation loses a write only if the right servers
      * fail next.
      */
@@ -384,7 +384,7 @@ final class InvariantChecker {
                         && isReplicated(before, write))) {
             throw violation(
                     UNDER_REPLICATED,
-                    "after " + event.get() + ", fewer than " + group.requiredAcks() + " in-sync replicas have received "
+                    "after " + event.get() + ", fewer than " + group.requiredAcks() + " sync replicas have received "
                             + SimServer.format(write));
         }
     }
@@ -392,7 +392,7 @@ final class InvariantChecker {
     private boolean isReplicated(Group group, long write) {
         SimGroup servers = simGroup(group);
         return servers.server(group.primary()).includes(group.parsedMinPosition(), write)
-                || group.replicas().stream()
+                || group.syncSet().stream()
                                 .filter(replica ->
                                         servers.server(replica.name()).hasReceived(write))
                                 .count()
@@ -412,7 +412,8 @@ final class InvariantChecker {
         List<SimServer> holders = servers.servers.stream()
                 .filter(server -> !server.name.equals(group.primary()) && server.hasReceived(write))
                 .filter(server ->
-                        counted.stream().noneMatch(member -> member.name().equals(server.name)))
+                        counted.stream().noneMatch(member -> member.name().equals(server.name))
+                                || (server.acksTampered && !group.isInSyncSet(server.name)))
                 .toList();
         if (holders.isEmpty()) {
             return;

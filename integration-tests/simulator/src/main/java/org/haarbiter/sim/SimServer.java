@@ -147,6 +147,10 @@ final class SimServer extends SimProcess {
     int minRequiredAcks;
 
     private boolean semiSync;
+
+    /** True once an operator has toggled the acks of this server. An asynchronous replica then acts like a client outside the group. */
+    boolean acksTampered;
+
     private @Nullable HostPort source;
     private boolean receiverEnabled;
     private @Nullable BinlogDump dump;
@@ -1138,9 +1142,8 @@ final class SimServer extends SimProcess {
         }
         List<ReplicaConnections.Connection> connections = new ArrayList<>();
         for (BinlogDump connection : dumps) {
-            // MariaDB also lists asynchronous connections. Those of members are omitted here, because they last only
-            // until the agent enables semi-sync.
-            if (!connection.toReplica.broken && connection.semiSync) {
+            // MariaDB also lists asynchronous connections.
+            if (!connection.toReplica.broken && (connection.semiSync || group.kind == ReplicationProtocol.MARIADB)) {
                 connections.add(
                         new ReplicaConnections.Connection(connection.replica.serverId, connection.replica.name));
             }
@@ -1376,6 +1379,7 @@ final class SimServer extends SimProcess {
         group.world.eventQueue.log("an operator changes the settings of " + name + " (kind " + kind + ")");
         if (kind == 0) {
             semiSync = !semiSync;
+            acksTampered = true;
             disconnectReceiver();
         } else {
             semiSyncTampered |= kind == 1 && requiredAcks > 0;

@@ -17,6 +17,7 @@ import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.CommandOutcome;
 import org.haarbiter.master.core.rules.GoalPlanner;
 import org.haarbiter.master.core.rules.SwitchoverInitiator;
+import org.haarbiter.master.core.rules.SyncSetPlanner;
 import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.FleetEntries;
 import org.haarbiter.master.core.state.Group;
@@ -93,7 +94,7 @@ final class MemberCommands {
         }
         String minPosition = group.minPosition();
         int otherReplicas = group.replicas().size() - (member.status() == MembershipStatus.IN_SYNC ? 1 : 0);
-        if (member.status() == MembershipStatus.IN_SYNC && group.isLosslessByAcks()) {
+        if (group.isInSyncSet(name) && group.isLosslessByAcks()) {
             ReceivedReport primary = snapshot.healthyPrimary();
             if (primary == null || !snapshot.reportedInCurrentTerm(primary)) {
                 return CommandOutcome.rejected(name + " cannot be removed while " + group.primary()
@@ -101,7 +102,7 @@ final class MemberCommands {
                         + group.name() + ")");
             }
             // A disconnected replica must not make up for this one's connection.
-            long receiving = snapshot.runningReplicas().stream()
+            long receiving = snapshot.runningSyncReplicas().stream()
                     .filter(other -> other.report().receiving()
                             && other.report().hasSource(group.primaryMember().address()))
                     .count();
@@ -164,7 +165,8 @@ final class MemberCommands {
         }
         ReceivedReport lastReport = snapshot.reportOf(name);
         ReceivedReport primary = snapshot.reportOf(group.primary());
-        if (member.status() == MembershipStatus.IN_SYNC
+        boolean needed = group.isInSyncSet(name) && !SyncSetPlanner.hasStandIn(snapshot, name);
+        if (needed
                 && lastReport != null
                 && lastReport.report().receiving()
                 && primary != null
@@ -177,12 +179,12 @@ final class MemberCommands {
                                     + " --on-no-sync-replica degrade --reason ...)"
                             : ")"));
         }
-        if (member.status() == MembershipStatus.IN_SYNC
+        if (needed
                 && lastReport != null
                 && lastReport.report().receiving()
                 && group.isLosslessByAcks()
                 && GoalPlanner.caughtUpReplicasWithout(snapshot, name)
-                        < Math.min(group.requiredAcks(), group.replicas().size() - 1)) {
+                        < Math.min(group.requiredAcks(), group.syncSet().size() - 1)) {
             return CommandOutcome.rejected("without " + name + ", writes on " + group.primary()
                     + " would block until another replica has caught up (retry then)");
         }

@@ -18,6 +18,7 @@ import org.haarbiter.master.core.rules.SwitchoverInitiator;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Detection;
 import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.InitialAcks;
 import org.haarbiter.master.core.state.LogEntry;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.MemberEntries;
@@ -184,6 +185,7 @@ public record SwitchPlan(
                         0,
                         "",
                         replicas,
+                        InitialAcks.UNCHANGED,
                         new Proof(Proof.Basis.OPERATOR, DataLoss.UNKNOWN, ACTOR),
                         new TreeMap<>(),
                         noDetails,

@@ -102,6 +102,8 @@ public record GroupSnapshot(
      */
     private static final long ATTACHING_NANOS = Nanos.ofMillis(200);
 
+    private static final long MIN_HEARTBEAT_GAP_NANOS = Nanos.ofMillis(300);
+
     /** An operator's registration of the group; null if there is none or the group is adopted. */
     public @Nullable RegisteredGroup registered() {
         return state.registeredGroup(name);
@@ -209,6 +211,21 @@ public record GroupSnapshot(
         return Math.max(defaultNanos, 2 * Math.min(defaultNanos, maxGapNanos.getOrDefault(member, 0L)));
     }
 
+    /**
+     * The time from which the member's next heartbeat is overdue: just over the default interval after its last one, or a tenth more than its
+     * longest recent gap. That is too little evidence on its own.
+     */
+    public long overdueNanos(String member) {
+        ReceivedReport lastReport = reports.get(member);
+        long lastNanos = lastReport == null ? leadership.listeningSinceNanos() : lastReport.arrivedNanos();
+        return lastNanos + Math.max(MIN_HEARTBEAT_GAP_NANOS, maxGapNanos.getOrDefault(member, 0L) * 11 / 10);
+    }
+
+    /** True if the member's heartbeat is {@linkplain #overdueNanos overdue}. */
+    public boolean isSilent(String member) {
+        return nowNanos >= overdueNanos(member);
+    }
+
     public long nanosSinceHeartbeat(String member) {
         long sinceNanos = primaryLostWithLeader && member.equals(adopted().primary())
                 ? leadership.listeningSinceNanos()
@@ -268,6 +285,18 @@ public record GroupSnapshot(
     public List<ReceivedReport> runningReplicas() {
         return reachableReplicas().stream()
                 .map(replica -> reports.get(replica.name()))
+                .toList();
+    }
+
+    /** Those of the {@link #runningReplicas} that are in the sync set. */
+    public List<ReceivedReport> runningSyncReplicas() {
+        return inSyncSet(runningReplicas());
+    }
+
+    /** Those of the reports whose members are in the sync set. */
+    public List<ReceivedReport> inSyncSet(List<ReceivedReport> members) {
+        return members.stream()
+                .filter(member -> adopted().isInSyncSet(member.report().member()))
                 .toList();
     }
 

@@ -58,6 +58,8 @@ public record ReceivedReport(
      * @param transferNanos when a rebuild was last reported as running, or as just ended; {@code firstSeenNanos} if never
      * @param dataNanos when the current state, instance and completeness were first reported, or an incomplete member last lost more
      * @param termNanos when the current accepted term was first reported
+     * @param replicatingNanos when the current result of {@link #isReplicating} was first reported
+     * @param ackRoleNanos when the current stamp was first reported with the current value of {@code acksDisabled}
      */
     public record Since(
             long purgedNanos,
@@ -74,7 +76,9 @@ public record ReceivedReport(
             long primaryUnreachableNanos,
             long transferNanos,
             long dataNanos,
-            long termNanos) {}
+            long termNanos,
+            long replicatingNanos,
+            long ackRoleNanos) {}
 
     /**
      * The errant transactions of this server, which is not replicating, relative to a writable primary. Empty if the
@@ -138,6 +142,8 @@ public record ReceivedReport(
                             arrivedNanos,
                             arrivedNanos,
                             arrivedNanos,
+                            arrivedNanos,
+                            arrivedNanos,
                             arrivedNanos),
                     arrivedNanos,
                     probedNanos,
@@ -155,6 +161,12 @@ public record ReceivedReport(
                 sameKind && previousReport.data().purged().equals(report.data().purged());
         boolean sameReceived = sameKind && previousReport.received().equals(report.received());
         boolean sameApplied = sameKind && previousReport.applied().equals(report.applied());
+        boolean sameAckRole = previousReport.agentStatus().acksDisabled()
+                        == report.agentStatus().acksDisabled()
+                && previousReport
+                        .agentStatus()
+                        .stamp()
+                        .equals(report.agentStatus().stamp());
         Position received = sameReceived ? previous.received() : kind.parse(report.received());
         // The position of a complete member is not compared, because that would cost time at every heartbeat.
         boolean complete = report.data().historyComplete();
@@ -211,7 +223,11 @@ public record ReceivedReport(
                         sameData ? previous.since().dataNanos() : arrivedNanos,
                         report.acceptedTerm() == previousReport.acceptedTerm()
                                 ? previous.since().termNanos()
-                                : arrivedNanos),
+                                : arrivedNanos,
+                        previous.isReplicating() == (report.receiving() && report.applying())
+                                ? previous.since().replicatingNanos()
+                                : arrivedNanos,
+                        sameAckRole ? previous.since().ackRoleNanos() : arrivedNanos),
                 arrivedNanos,
                 probedNanos,
                 data);
@@ -305,9 +321,17 @@ public record ReceivedReport(
      *     earlier primaries' writes that the minimum position lacks
      */
     public @Nullable Position lostOwnWrites(@Nullable ReceivedReport source, Group group) {
+        return group.protocol().refetchesOwnWritesWithAcks() ? null : missingOwnWrites(source, group);
+    }
+
+    /** True if the member has lost writes of its own, which its engine fetches again only while it sends acks. */
+    public boolean needsAcksToRefetch(@Nullable ReceivedReport source, Group group) {
+        return group.protocol().refetchesOwnWritesWithAcks() && missingOwnWrites(source, group) != null;
+    }
+
+    private @Nullable Position missingOwnWrites(@Nullable ReceivedReport source, Group group) {
         ReplicationProtocol kind = group.protocol();
         if (!kind.gtidBased()
-                || kind.refetchesOwnWritesWithAcks()
                 || report.protocol() != kind
                 || report.state() != ServerState.RUNNING
                 || !report.data().unconfirmedStart()

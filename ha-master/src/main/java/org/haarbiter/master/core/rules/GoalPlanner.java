@@ -25,6 +25,7 @@ import org.haarbiter.master.core.observed.PositionHistory;
 import org.haarbiter.master.core.observed.QuorumLossPolicy;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.observed.RuleSettings;
+import org.haarbiter.master.core.state.AckRole;
 import org.haarbiter.master.core.state.AutoRebuild;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Durability;
@@ -225,6 +226,13 @@ public final class GoalPlanner {
             String served = catchUp != null && catchUp.donor().equals(member.name()) ? catchUp.position() : "";
             return new Goal(term, group.epoch(), new RoleGoal.Sealed(served), "a switch is in progress");
         }
+        if (!sendsAcks(group, member, lastReport, primary) && lastReport.needsAcksToRefetch(primary, group)) {
+            return new Goal(
+                    term,
+                    group.epoch(),
+                    new RoleGoal.Sealed(""),
+                    "it must join the sync replicas to fetch its own writes");
+        }
         Goal goal = new Goal(
                 term,
                 group.epoch(),
@@ -235,10 +243,6 @@ public final class GoalPlanner {
 
     private static RoleGoal replica(
             Group group, Member member, ReceivedReport lastReport, @Nullable ReceivedReport primary) {
-        // Send acks as long as the log requires them.
-        boolean sendsAcks = group.durability() == Durability.LOSSLESS
-                || group.requiredAcks() > 0
-                || mayRefetchOwnWrites(group, lastReport);
         // The switchover waits for the candidate's next report.
         String awaited = group.phase() instanceof Phase.Draining draining
                         && draining.candidate().equals(member.name())
@@ -246,7 +250,24 @@ public final class GoalPlanner {
                 ? primary.report().received()
                 : "";
         return new RoleGoal.Replica(
-                source(group, member).address(), sendsAcks, awaited, null, null, primaryToProbe(group, primary));
+                source(group, member).address(),
+                sendsAcks(group, member, lastReport, primary),
+                awaited,
+                null,
+                null,
+                primaryToProbe(group, primary));
+    }
+
+    /** Model rule: {@code JOIN_LOGGED_FIRST}. */
+    private static boolean sendsAcks(
+            Group group, Member member, ReceivedReport lastReport, @Nullable ReceivedReport primary) {
+        if (group.durability() != Durability.LOSSLESS && group.requiredAcks() == 0) {
+            return mayRefetchOwnWrites(group, lastReport);
+        }
+        // The repointed replica of a switchover will acknowledge the candidate's first commits.
+        return member.ackRole() == AckRole.SYNC
+                || !source(group, member).name().equals(group.primary())
+                || (member.ackRole() == AckRole.LEAVING && lastReport.needsAcksToRefetch(primary, group));
     }
 
     /** Adds the writable primary's position and the member's barrier to the goal of a replica. */
@@ -429,7 +450,7 @@ public final class GoalPlanner {
                         snapshot.settings());
     }
 
-    /** The number of replicas, except the named one, that are receiving from the primary and are nearly caught up. */
+    /** The number of sync replicas, except the named one, that are receiving from the primary and are nearly caught up. */
     private static int caughtUpReplicas(
             Group group,
             String excluded,
@@ -438,20 +459,26 @@ public final class GoalPlanner {
             PositionHistory history,
             RuleSettings settings) {
         int count = 0;
-        long maxLagNanos = Nanos.ofMillis(Math.max(MAX_LAG_MILLIS, settings.heartbeatTimeoutMillis()));
         for (Member replica : group.replicas()) {
             ReceivedReport lastReport = reports.get(replica.name());
             if (lastReport != null
                     && !replica.name().equals(excluded)
+                    && replica.ackRole() == AckRole.SYNC
                     && lastReport.report().state() == ServerState.RUNNING
                     && lastReport.report().receiving()
                     && primary.arrivedNanos() - lastReport.arrivedNanos()
                             < Nanos.ofMillis(settings.heartbeatTimeoutMillis())
-                    && history.caughtUpNanos(lastReport.received()) > primary.arrivedNanos() - maxLagNanos) {
+                    && isRecent(lastReport.received(), primary, history, settings)) {
                 count++;
             }
         }
         return count;
+    }
+
+    /** True if the position has what the primary had a moment ago. */
+    static boolean isRecent(Position position, ReceivedReport primary, PositionHistory history, RuleSettings settings) {
+        long maxLagNanos = Nanos.ofMillis(Math.max(MAX_LAG_MILLIS, settings.heartbeatTimeoutMillis()));
+        return history.caughtUpNanos(position) > primary.arrivedNanos() - maxLagNanos;
     }
 
     /**

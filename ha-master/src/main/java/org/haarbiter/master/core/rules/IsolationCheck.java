@@ -20,9 +20,15 @@ final class IsolationCheck {
     /** True if the primary is healthy, but two or more replicas are reachable and none of them can connect to it. */
     static boolean isIsolated(GroupSnapshot snapshot) {
         return replicasReceiveNothing(snapshot)
-                && replicas(snapshot).stream()
-                        .map(replica -> connectFailure(snapshot.adopted(), replica))
-                        .allMatch(failure -> failure != null && !failure.rejected());
+                && replicas(snapshot).stream().allMatch(replica -> isCutOff(snapshot, replica.member()));
+    }
+
+    /** True if the member's agent gets no response from the primary's server. */
+    static boolean isCutOff(GroupSnapshot snapshot, String member) {
+        ReceivedReport lastReport = snapshot.reportOf(member);
+        ConnectivityFailure failure =
+                lastReport == null ? null : connectFailure(snapshot.adopted(), lastReport.report());
+        return failure != null && !failure.rejected();
     }
 
     static boolean replicasReceiveNothing(GroupSnapshot snapshot) {

@@ -16,8 +16,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Finds the members that have every acknowledged write, and explains when that cannot be proved.
  *
- * <p><b>The invariant:</b> every acknowledged write is on W of the R in-sync replicas, or within the logged minimum position, where W is
- * the logged number of required acks. So among any R - W + 1 sealed replicas, the most advanced one has every acknowledged write if it has
+ * <p><b>The invariant:</b> every acknowledged write is on W of the R replicas of the sync set, or within the logged minimum position, where W is
+ * the logged number of required acks. So among any R - W + 1 of them that are sealed, the most advanced one has every acknowledged write if it has
  * the minimum position, and the old primary can no longer collect its acks. Every entry that changes R, W or the primary must keep it.
  * {@code integration-tests/models/lossless.m} is a model of that.
  */
@@ -67,9 +67,9 @@ final class LosslessProof {
         return null;
     }
 
-    /** Model rule: {@code COUNT_ONLY_COMPLETE}. */
+    /** Model rules: {@code COUNT_ONLY_COMPLETE}, {@code COUNT_ONLY_SYNC}. */
     static long countComplete(GroupSnapshot snapshot, List<ReceivedReport> sealed) {
-        return sealed.stream()
+        return snapshot.inSyncSet(sealed).stream()
                 .filter(r -> r.data().isComplete()
                         && !RestoreCheck.mayBeRestored(snapshot, r, sealed)
                         && !r.mayBeClone(snapshot.adopted()))

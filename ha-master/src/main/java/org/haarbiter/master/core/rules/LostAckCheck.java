@@ -46,7 +46,7 @@ final class LostAckCheck {
         long connectedSinceNanos = primary.arrivedNanos()
                 - Nanos.ofMillis(Math.min(report.waitingMillis() - timeoutMillis * 3 / 2, timeoutMillis));
         Position logged = primary.logged();
-        long holders = group.replicas().stream()
+        long holders = group.syncSet().stream()
                 .filter(replica -> {
                     ReceivedReport lastReport = reports.get(replica.name());
                     return lastReport != null

@@ -2,15 +2,18 @@ package org.haarbiter.master.core.rules;
 
 import java.util.List;
 import java.util.function.Predicate;
+import org.haarbiter.common.model.Leases;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.HighWaterMarks;
+import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.Verdict.Fire;
 import org.haarbiter.master.core.rules.Verdict.Skip;
+import org.haarbiter.master.core.state.AckRole;
 import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
@@ -38,15 +41,8 @@ final class MembershipRules {
             }
             // Compare with a probe of the primary after the exit. By then the dead replica's connection was closed and
             // its last acks had arrived, so that position includes everything it acknowledged.
-            long exitedNanos = deadReport.since().stateNanos();
-            boolean covered = snapshot.isPrimaryHealthy()
-                    && mayStopCounting(
-                            snapshot,
-                            replica.name(),
-                            snapshot.barrierSince(exitedNanos)::isReachedBy,
-                            live -> snapshot.probedAfter(exitedNanos, live)
-                                    && live.report().receiving());
-            if (covered) {
+            if (snapshot.isPrimaryHealthy()
+                    && mayStopCounting(snapshot, replica, deadReport.since().stateNanos())) {
                 return new Fire(
                         new MemberOutOfSync(
                                 group.name(),
@@ -57,6 +53,10 @@ final class MembershipRules {
                         replica.name() + " has exited, and the other replicas have all transactions");
             }
             unprovenMember = replica.name();
+        }
+        Fire lost = checkLost(snapshot);
+        if (lost != null) {
+            return lost;
         }
         Fire cannotCatchUp = checkCannotCatchUp(snapshot);
         if (cannotCatchUp != null) {
@@ -78,6 +78,48 @@ final class MembershipRules {
                         name -> name
                                 + " is being taken out of service; waiting until it is sealed and the other replicas have all transactions")
                 .orElse("no replica has exited"));
+    }
+
+    /**
+     * Marks a replica of the sync set as out of sync if it {@linkplain #isLost is lost} and the primary has long had no connection from it. Every
+     * failover would otherwise need it. Model assumption: {@code LOST_STAYS_AWAY}.
+     */
+    private static @Nullable Fire checkLost(GroupSnapshot snapshot) {
+        Group group = snapshot.adopted();
+        ReceivedReport primary = snapshot.healthyPrimary();
+        if (primary == null || snapshot.nowNanos() - primary.since().syncReplicasNanos() < ackLeaseNanos(snapshot)) {
+            return null;
+        }
+        for (Member replica : group.syncSet()) {
+            if (isLost(snapshot, replica.name())
+                    && mayStopCounting(snapshot, replica, primary.since().syncReplicasNanos())) {
+                String cause = "it is " + (snapshot.isFresh(replica.name()) ? "not responding" : "unreachable")
+                        + ", and no longer connected to " + group.primary();
+                return new Fire(
+                        new MemberOutOfSync(
+                                group.name(), group.epoch(), replica.name(), cause, snapshot.timestampMillis()),
+                        replica.name() + ": " + cause + "; the other replicas have all transactions");
+            }
+        }
+        return null;
+    }
+
+    /**
+     * True if the member has not been known to run for twice the {@linkplain Leases#ackLeaseMillis ack lease}. Its server has then restarted
+     * without replication, or its agent has sealed it, unless both are frozen.
+     */
+    private static boolean isLost(GroupSnapshot snapshot, String member) {
+        ReceivedReport lastReport = snapshot.reportOf(member);
+        boolean down =
+                lastReport != null && lastReport.report().state() != ServerState.RUNNING && snapshot.isFresh(member);
+        long absentNanos = lastReport != null && down
+                ? snapshot.nowNanos() - lastReport.since().stateNanos()
+                : snapshot.nanosSinceHeartbeat(member);
+        return SyncSetPlanner.appliesTo(snapshot.adopted()) && absentNanos >= 2 * ackLeaseNanos(snapshot);
+    }
+
+    private static long ackLeaseNanos(GroupSnapshot snapshot) {
+        return Nanos.ofMillis(Leases.ackLeaseMillis(snapshot.settings().leaseMillis()));
     }
 
     /**
@@ -108,7 +150,8 @@ final class MembershipRules {
             }
             // If it is the only replica, only the primary has all transactions either way.
             boolean onlyReplica =
-                    group.replicas().size() == 1 && primary.report().syncReplicas() <= 0;
+                    group.syncSet().stream().allMatch(other -> other.name().equals(name))
+                            && primary.report().syncReplicas() <= 0;
             if (onlyReplica || othersCover(snapshot, name, lastReport)) {
                 String cause = group.rebuildRequiredMessage(name, blocker);
                 return new Fire(
@@ -117,6 +160,16 @@ final class MembershipRules {
             }
         }
         return null;
+    }
+
+    /** True if a replica that has acknowledged nothing since this time may stop counting. */
+    static boolean mayStopCounting(GroupSnapshot snapshot, Member replica, long stoppedNanos) {
+        return mayStopCounting(
+                snapshot,
+                replica.name(),
+                snapshot.barrierSince(stoppedNanos)::isReachedBy,
+                live -> snapshot.probedAfter(stoppedNanos, live)
+                        && live.report().receiving());
     }
 
     /**
@@ -136,25 +189,29 @@ final class MembershipRules {
             Predicate<ReceivedReport> isCurrent) {
         Group group = snapshot.adopted();
         int live = 0;
+        int acking = 0;
         int holders = 0;
-        for (Member other : group.replicas()) {
+        for (Member other : group.syncSet()) {
             if (other.name().equals(name)) {
                 continue;
             }
             ReceivedReport lastReport = snapshot.reportOf(other.name());
-            if (lastReport == null) {
-                return false;
-            }
-            if (snapshot.isInState(ServerState.DEAD, other.name())) {
-                holders += hasItsWrites.test(lastReport) ? 1 : 0;
-            } else if (snapshot.isInState(ServerState.RUNNING, other.name())
+            if (snapshot.isInState(ServerState.DEAD, other.name()) || isLost(snapshot, other.name())) {
+                holders += lastReport != null && hasItsWrites.test(lastReport) ? 1 : 0;
+            } else if (lastReport != null
+                    && snapshot.isInState(ServerState.RUNNING, other.name())
                     && isCurrent.test(lastReport)
                     && hasItsWrites.test(lastReport)) {
                 live++;
                 holders++;
-            } else {
+                acking += lastReport.report().agentStatus().acksDisabled() ? 0 : 1;
+            } else if (other.ackRole() == AckRole.SYNC) {
                 return false;
             }
+        }
+        if (!group.isInSyncSet(name)) {
+            // It has acknowledged nothing, but LosslessProof waits for an out-of-sync member that is ahead.
+            return holders >= group.requiredAcks();
         }
         ReceivedReport primary = snapshot.reportOf(group.primary());
         return primary != null
@@ -162,7 +219,7 @@ final class MembershipRules {
                 && holders >= group.requiredAcks()
                 // It is not gone until the primary reports that; otherwise the lossless proof would miss its acks.
                 && (group.durability() != Durability.LOSSLESS
-                        || primary.report().syncReplicas() <= live);
+                        || primary.report().syncReplicas() <= acking);
     }
 
     /** {@link #mayStopCounting} for a running replica whose position is final. */
@@ -308,7 +365,7 @@ final class MembershipRules {
                     new MemberJoined(
                             group.name(),
                             group.epoch(),
-                            member,
+                            member.withAckRole(SyncSetPlanner.atJoin(snapshot, member, lastReport, primary)),
                             "its position is part of the primary's history: "
                                     + lastReport.received().abbreviated()
                                     + (report.errantTransactions().isEmpty() ? "" : "; " + report.errantTransactions()),
@@ -361,13 +418,14 @@ final class MembershipRules {
                             group.name(),
                             group.epoch(),
                             new Member(
-                                    name,
-                                    replica.site(),
-                                    replica.address(),
-                                    replica.serverId(),
-                                    !replica.electable(),
-                                    MembershipStatus.IN_SYNC,
-                                    null),
+                                            name,
+                                            replica.site(),
+                                            replica.address(),
+                                            replica.serverId(),
+                                            !replica.electable(),
+                                            MembershipStatus.IN_SYNC,
+                                            null)
+                                    .withAckRole(replica.ackRole()),
                             cause,
                             snapshot.timestampMillis()),
                     name + ": " + cause);

@@ -15,11 +15,8 @@ import org.haarbiter.master.core.state.Trigger;
 
 /** The rule for a primary whose heartbeats have stopped. */
 final class PrimaryUnreachableRule {
-    /** One replica takes over, and another must acknowledge its commits. */
+    /** One replica takes over, and another must acknowledge its commits, unless the primary is lost with its site. */
     private static final int MIN_PROBING_REPLICAS = 2;
-
-    /** A heartbeat is overdue after this time, which is just over the default interval, or a tenth more than its longest recent gap. */
-    private static final long MIN_HEARTBEAT_GAP_NANOS = Nanos.ofMillis(300);
 
     static Verdict check(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
@@ -81,7 +78,10 @@ final class PrimaryUnreachableRule {
 
     /** True if the group need not wait for the heartbeat timeout, because sealing alone stops the old primary. */
     static boolean usesHostProbes(Group group) {
-        return group.isLosslessByAcks() && group.replicas().size() >= MIN_PROBING_REPLICAS;
+        return group.isLosslessByAcks()
+                && (group.replicas().size() >= MIN_PROBING_REPLICAS
+                        || group.replicas().stream()
+                                .anyMatch(replica -> SyncSetPlanner.onlyOtherSite(group, replica.site()) != null));
     }
 
     /**
@@ -106,17 +106,19 @@ final class PrimaryUnreachableRule {
                 reporters.add(replica.name());
             }
         }
-        if (reporters.size() < Math.max(MIN_PROBING_REPLICAS, group.requiredSeals())) {
+        boolean mayWrite = reporters.size() >= MIN_PROBING_REPLICAS
+                || reporters.stream()
+                        .anyMatch(reporter -> SyncSetPlanner.lostOtherSite(
+                                        group, group.member(reporter).site(), snapshot::isSilent)
+                                != null);
+        if (!mayWrite || reporters.stream().filter(group::isInSyncSet).count() < Math.max(1, group.requiredSeals())) {
             return new Skip(primary + " is reachable");
         }
         long gapNanos = snapshot.nowNanos() - primaryReport.arrivedNanos();
-        long minGapNanos =
-                Math.max(MIN_HEARTBEAT_GAP_NANOS, snapshot.maxGapNanos().getOrDefault(primary, 0L) * 11 / 10);
         String cause = "no heartbeat from " + primary + " for " + gapNanos / 1_000_000
                 + " ms, and its host responds to no probe from " + String.join(", ", reporters);
-        return gapNanos < minGapNanos
-                ? new Block(
-                        cause + "; waiting for its next heartbeat", false, primaryReport.arrivedNanos() + minGapNanos)
+        return !snapshot.isSilent(primary)
+                ? new Block(cause + "; waiting for its next heartbeat", false, snapshot.overdueNanos(primary))
                 : FailoverInitiator.startIfReady(snapshot, Trigger.PRIMARY_UNREACHABLE, cause);
     }
 

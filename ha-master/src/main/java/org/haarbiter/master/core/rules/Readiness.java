@@ -98,9 +98,17 @@ public record Readiness(List<String> candidates, int spareReplicas, List<Problem
     private static int reachableReplicas(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
         boolean needsCompleteHistory = group.isLosslessByAcks() && snapshot.isPrimaryHealthy();
-        return (int) snapshot.runningReplicas().stream()
+        return (int) neededReplicas(snapshot).stream()
                 .filter(lastReport -> !needsCompleteHistory || lastReport.data().isComplete())
                 .count();
+    }
+
+    /** The running replicas that count towards the {@link #requiredReplicas}. */
+    private static List<ReceivedReport> neededReplicas(GroupSnapshot snapshot) {
+        Group group = snapshot.adopted();
+        return group.isLosslessByAcks() && group.requiredAcks() > 0
+                ? snapshot.runningSyncReplicas()
+                : snapshot.runningReplicas();
     }
 
     /**
@@ -128,7 +136,7 @@ public record Readiness(List<String> candidates, int spareReplicas, List<Problem
         if (reachable < required) {
             String prefix = "Only " + reachable + " of the " + required + " replicas that a failover needs ";
             blockers.add(
-                    reachable < snapshot.reachableReplicas().size()
+                    reachable < neededReplicas(snapshot).size()
                             ? Problem.critical(
                                     ProblemCode.TOO_FEW_REPLICAS,
                                     prefix + "are known to have all writes that they acknowledged.",

@@ -129,12 +129,16 @@ public enum Rule {
             "Before commits may wait for fewer acknowledgements, the log records the change.",
             Scope.NOT_SHARDS,
             SemiSyncRules::checkDecrease),
+    UPDATE_SYNC_REPLICAS(
+            "Replicas that have caught up acknowledge commits: those outside the primary's site if the group must survive a site, and local ones while none of those works. A broken, delayed or backup replica stops once the others have everything it may have acknowledged.",
+            Scope.NOT_SHARDS,
+            SyncSetRule::check),
     SYNC_REPLICAS_LOST(
-            "When too few sync replicas are left, the required acks are lowered; to zero only if the group's policy allows it.",
+            "When too few sync replicas are left, the required acks are lowered; to zero only if the group's policy allows it, or the group must survive a site and its only other site is lost.",
             Scope.NOT_SHARDS,
             SemiSyncRules::check),
     MEMBER_OUT_OF_SYNC(
-            "A replica that has exited, cannot catch up by replication, or was fenced by an operator is marked out of sync once all other replicas have everything it may have acknowledged.",
+            "A replica that has exited, is a lost sync replica, cannot catch up by replication, or was fenced by an operator is marked out of sync once all other replicas have everything it may have acknowledged.",
             Scope.NOT_SHARDS,
             MembershipRules::checkOutOfSync),
     MEMBER_JOINS(

@@ -46,7 +46,9 @@ record Selection(GroupSnapshot snapshot, Phase.Sealing sealing, List<ReceivedRep
             ReceivedReport lastReport = snapshot.reportOf(replica.name());
             if (lastReport != null && lastReport.report().sealedEpoch() == group.epoch()) {
                 sealed.add(lastReport);
-            } else if (snapshot.isInState(ServerState.RUNNING, replica.name())) {
+            } else if (snapshot.isInState(ServerState.RUNNING, replica.name())
+                    // An asynchronous replica is often lost with the primary's site, and the proof does not need it.
+                    && (group.isInSyncSet(replica.name()) || !snapshot.isSilent(replica.name()))) {
                 unsealed.add(replica.name());
             }
         }

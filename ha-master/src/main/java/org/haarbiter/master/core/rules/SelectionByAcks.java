@@ -25,11 +25,17 @@ final class SelectionByAcks {
         }
         String fenceProof = selection.fenceProof();
         String evidence = LosslessProof.countComplete(snapshot, selection.sealed()) + " of "
-                + group.replicas().size() + " replicas are sealed, commits required " + group.requiredAcks()
+                + group.syncSet().size() + " replicas are sealed, commits required " + group.requiredAcks()
                 + " ack(s), and it is the most advanced" + (fenceProof == null ? "" : "; " + fenceProof);
         Proof proof = ProofBuilder.lossless(snapshot, Proof.Basis.SEALED_QUORUM, evidence);
         Fire catchUp = FailoverCatchUp.start(snapshot, selection.sealing(), selection.sealed(), proved, proof);
         List<ReceivedReport> candidates = selection.eligible(proved);
+        if (candidates.isEmpty()) {
+            // What only an asynchronous replica has was never acknowledged. That replica is left behind.
+            List<ReceivedReport> others =
+                    selection.eligible(covering(selection, snapshot.inSyncSet(selection.sealed())));
+            candidates = PositionComparison.covering(snapshot, others, others);
+        }
         return catchUp != null || candidates.isEmpty()
                 ? catchUp
                 : selection.select(CandidateRanking.best(snapshot, candidates), proof);
@@ -40,8 +46,12 @@ final class SelectionByAcks {
         if (LosslessProof.proofGap(selection.snapshot(), selection.sealed()) != null) {
             return List.of();
         }
+        return covering(selection, selection.sealed());
+    }
+
+    private static List<ReceivedReport> covering(Selection selection, List<ReceivedReport> others) {
         Position minPosition = selection.group().parsedMinPosition();
-        return PositionComparison.mostAdvanced(selection.snapshot(), selection.sealed()).stream()
+        return PositionComparison.covering(selection.snapshot(), selection.sealed(), others).stream()
                 .filter(replica -> replica.received().covers(minPosition))
                 .toList();
     }

@@ -58,6 +58,7 @@ final class SelectionEntry {
                         0,
                         targetPosition.toString(),
                         compatible,
+                        SyncSetPlanner.atSelection(snapshot, candidate.report().member(), compatible, sealed),
                         explained,
                         snapshot.observations().phaseMicros(),
                         snapshot.evidence(),

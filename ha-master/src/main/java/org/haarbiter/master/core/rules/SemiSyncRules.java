@@ -10,11 +10,13 @@ import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.Verdict.Fire;
 import org.haarbiter.master.core.rules.Verdict.Skip;
+import org.haarbiter.master.core.state.AckRole;
 import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
 import org.haarbiter.master.core.state.PolicyEntries.Degraded;
 import org.haarbiter.master.core.state.PolicyEntries.RequiredAcksChanged;
+import org.jspecify.annotations.Nullable;
 
 /** The rules that adjust the required acks, including when sync replicas are lost. */
 final class SemiSyncRules {
@@ -41,11 +43,15 @@ final class SemiSyncRules {
                 ? report.syncReplicas() + " sync replica(s) attached, " + required + " required, for "
                         + shortfallNanos / 1_000_000 + " ms"
                 : "a commit has waited " + report.waitingMillis() + " ms for an acknowledgement";
+        String lostSite = lostSite(snapshot, primary, timeoutNanos);
+        if (lostSite != null) {
+            return degrade(snapshot, "site " + lostSite + " is lost, and no other replica is left; " + evidence);
+        }
         // Waiting for replicas that have exited would only block writes. They count until the waiting commits complete.
         boolean blockedByExits = tooFew
                 && waitedNanos > 0
                 && report.syncReplicas() > 0
-                && group.replicas().stream()
+                && group.syncSet().stream()
                                 .filter(m -> !snapshot.isInState(ServerState.DEAD, m.name()))
                                 .count()
                         < required;
@@ -62,8 +68,8 @@ final class SemiSyncRules {
             return changeAcks(
                     snapshot,
                     remaining,
-                    evidence + "; a failover then needs " + (group.replicas().size() - remaining + 1) + " of "
-                            + group.replicas().size() + " replicas");
+                    evidence + "; a failover then needs " + (group.syncSet().size() - remaining + 1) + " of "
+                            + group.syncSet().size() + " replicas");
         }
         boolean replicasRejected = EligibilityCheck.primaryRejectsReplicas(snapshot);
         if (replicasRejected) {
@@ -71,11 +77,42 @@ final class SemiSyncRules {
         }
         NoSyncReplicaPolicy policy = group.policy().onNoSyncReplica();
         return policy == NoSyncReplicaPolicy.DEGRADE || (policy == NoSyncReplicaPolicy.WAIT && replicasRejected)
-                ? new Fire(
-                        new Degraded(group.name(), group.epoch(), evidence, snapshot.timestampMillis()),
-                        "commits continue without acknowledgement: " + evidence)
+                ? degrade(snapshot, evidence)
                 : new Skip(evidence + "; writes block because on-no-sync-replica is "
                         + policy.name().toLowerCase(Locale.ROOT));
+    }
+
+    /** How long the primary has had too few sync replicas, or a commit has waited, in ns. */
+    static long blockedNanos(GroupSnapshot snapshot, ReceivedReport primary) {
+        long shortfallNanos = primary.since().acksShortfallNanos();
+        return Math.max(
+                Nanos.ofMillis(Math.max(0, primary.report().waitingMillis())),
+                shortfallNanos == Long.MAX_VALUE ? 0 : snapshot.nowNanos() - shortfallNanos);
+    }
+
+    /**
+     * The site whose loss blocks all commits although the group must survive it; null if there is none. A site that is only cut off from the
+     * primary gets the full timeout, because {@link IsolatedPrimaryRule} may fail over to it instead.
+     */
+    private static @Nullable String lostSite(GroupSnapshot snapshot, ReceivedReport primary, long timeoutNanos) {
+        Group group = snapshot.adopted();
+        long blockedNanos = blockedNanos(snapshot, primary);
+        if (blockedNanos < SyncSetRule.graceNanos(snapshot)
+                || group.replicas().stream().anyMatch(replica -> SyncSetRule.isReady(snapshot, replica, primary))) {
+            return null;
+        }
+        return SyncSetPlanner.lostOtherSite(
+                group,
+                group.primaryMember().site(),
+                member -> snapshot.isUnreachable(member)
+                        || (blockedNanos >= timeoutNanos && IsolationCheck.isCutOff(snapshot, member)));
+    }
+
+    private static Fire degrade(GroupSnapshot snapshot, String evidence) {
+        Group group = snapshot.adopted();
+        return new Fire(
+                new Degraded(group.name(), group.epoch(), evidence, snapshot.timestampMillis()),
+                "commits continue without acknowledgement: " + evidence);
     }
 
     static Fire changeAcks(GroupSnapshot snapshot, int requiredAcks, String evidence) {
@@ -110,7 +147,11 @@ final class SemiSyncRules {
                         snapshot,
                         desired,
                         group.durability() == Durability.LOSSLESS
-                                ? "the group has " + group.replicas().size() + " replicas"
+                                ? "the group has "
+                                        + group.replicas().stream()
+                                                .filter(replica -> replica.ackRole() == AckRole.SYNC)
+                                                .count()
+                                        + " sync replicas"
                                 : "the group is " + group.policy().describe(group.protocol()))
                 : new Skip("the required acks do not exceed the desired acks");
     }
@@ -144,7 +185,7 @@ final class SemiSyncRules {
         // Earlier commits may have waited for fewer acks, so the new number of replicas must have received them too.
         long raisedNanos = Math.max(goalSentNanos, primary.since().requiredAcksNanos());
         CommitBarrier barrier = snapshot.barrierSince(raisedNanos);
-        long caughtUp = snapshot.runningReplicas().stream()
+        long caughtUp = snapshot.runningSyncReplicas().stream()
                 .filter(replica -> replica.report().receiving() && barrier.isReachedBy(replica))
                 .count();
         if (caughtUp < targetAcks) {

@@ -17,6 +17,7 @@ import org.haarbiter.master.core.rules.Verdict.Block;
 import org.haarbiter.master.core.rules.Verdict.Fire;
 import org.haarbiter.master.core.rules.Verdict.Skip;
 import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.InitialAcks;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.MemberEntries;
 import org.haarbiter.master.core.state.MembershipStatus;
@@ -112,6 +113,7 @@ public final class ShardRules {
                         claimedEpoch(elected),
                         report.received(),
                         replicas,
+                        InitialAcks.UNCHANGED,
                         ProofBuilder.of(snapshot, Proof.Basis.ELECTED, loss, message),
                         snapshot.observations().phaseMicros(),
                         snapshot.evidence(),

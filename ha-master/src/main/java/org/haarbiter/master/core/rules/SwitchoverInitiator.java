@@ -9,6 +9,7 @@ import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.Verdict.Fire;
 import org.haarbiter.master.core.rules.Verdict.Skip;
+import org.haarbiter.master.core.state.AckRole;
 import org.haarbiter.master.core.state.Change;
 import org.haarbiter.master.core.state.ChangeEntries;
 import org.haarbiter.master.core.state.Group;
@@ -129,12 +130,18 @@ public final class SwitchoverInitiator {
             GroupSnapshot snapshot, String candidate, String actor, String reason) {
         Group group = snapshot.adopted();
         ReceivedReport primary = snapshot.reportOf(group.primary());
-        boolean hasSpareReplica = primary != null
-                && !group.protocol().electsPrimary()
-                && primary.report().syncReplicas() > group.requiredAcks();
-        String repointedReplica = !hasSpareReplica || TransitionEffects.drainsToAllReplicas(snapshot, candidate)
+        boolean hasSpareAcks = primary != null && primary.report().syncReplicas() > group.requiredAcks();
+        String site = group.member(candidate).site();
+        boolean remoteOnly = SyncSetPlanner.appliesTo(group) && SyncSetPlanner.prefersRemote(snapshot);
+        String repointedReplica = group.protocol().electsPrimary()
+                        || TransitionEffects.drainsToAllReplicas(snapshot, candidate)
                 ? null
                 : snapshot.reachableReplicas().stream()
+                        .filter(replica -> hasSpareAcks || replica.ackRole() == AckRole.ASYNC)
+                        // Only a replica that will acknowledge the candidate's commits is worth it.
+                        .filter(replica ->
+                                !SyncSetPlanner.appliesTo(group) || SyncSetPlanner.isSuitable(snapshot, replica))
+                        .filter(replica -> !remoteOnly || !replica.site().equals(site))
                         .map(Member::name)
                         .filter(member -> !member.equals(candidate) && !group.isOutOfService(member))
                         .findFirst()

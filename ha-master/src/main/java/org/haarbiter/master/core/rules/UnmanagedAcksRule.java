@@ -76,7 +76,7 @@ final class UnmanagedAcksRule {
             return false;
         }
         CommitBarrier barrier = snapshot.barrierSince(primary.since().syncReplicasNanos() + SETTLE_NANOS);
-        long caughtUp = snapshot.runningReplicas().stream()
+        long caughtUp = snapshot.runningSyncReplicas().stream()
                 .filter(replica -> replica.report().receiving() && barrier.isReachedBy(replica))
                 .count();
         return caughtUp >= group.requiredAcks();
@@ -94,7 +94,8 @@ final class UnmanagedAcksRule {
         }
         int unidentified = unidentifiedClients(snapshot);
         return unidentified > 0
-                ? group.primary() + " had " + unidentified + " more semi-sync client(s) than the group has replicas"
+                ? group.primary() + " had " + unidentified
+                        + " more semi-sync client(s) than the group has sync replicas"
                 : null;
     }
 
@@ -137,7 +138,7 @@ final class UnmanagedAcksRule {
                 others.add(connection);
             }
         }
-        // The agents keep semi-sync on in every replica of the group.
+        // The agents keep semi-sync on in every replica of the sync set.
         int count = replicas.syncReplicas() - (replicas.connections().size() - others.size());
         if (count <= 0) {
             return null;
@@ -147,9 +148,9 @@ final class UnmanagedAcksRule {
                 + (others.size() > MAX_LISTED ? " and " + (others.size() - MAX_LISTED) + " more" : "");
     }
 
-    /** True if the server is a replica that the proof counts. A member that is out of sync is not. */
+    /** True if the server is a replica that the proof counts. A member outside the sync set is not. */
     private static boolean isReplica(GroupSnapshot snapshot, String serverId) {
-        for (Member replica : snapshot.adopted().replicas()) {
+        for (Member replica : snapshot.adopted().syncSet()) {
             ReceivedReport lastReport = snapshot.reportOf(replica.name());
             // A reprovisioned server's identity differs from the one in the log.
             if (replica.serverId().equals(serverId)
@@ -166,6 +167,6 @@ final class UnmanagedAcksRule {
         ReceivedReport primary = snapshot.reportOf(group.primary());
         return primary == null || primary.report().ackStatus().replicas().known()
                 ? 0
-                : primary.report().syncReplicas() - group.replicas().size();
+                : primary.report().syncReplicas() - group.syncSet().size();
     }
 }

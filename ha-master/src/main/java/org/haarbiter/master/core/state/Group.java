@@ -3,6 +3,7 @@ package org.haarbiter.master.core.state;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
@@ -201,7 +202,7 @@ public record Group(
         return pins;
     }
 
-    /** The members that may acknowledge the primary's commits, in the order of their names. */
+    /** The members that replicate from the primary, in the order of their names. */
     public List<Member> replicas() {
         // Several rules call this at each heartbeat, and a stream would cost more than the work itself.
         List<Member> replicas = new ArrayList<>(members.size());
@@ -211,6 +212,36 @@ public record Group(
             }
         }
         return replicas;
+    }
+
+    /** The {@link #replicas} that may acknowledge the primary's commits: the R replicas of the lossless proof. */
+    public List<Member> syncSet() {
+        List<Member> counted = replicas();
+        counted.removeIf(replica -> replica.ackRole() == AckRole.ASYNC);
+        return counted;
+    }
+
+    /** True if the member is in the {@link #syncSet}. */
+    public boolean isInSyncSet(String member) {
+        Member known = members.get(member);
+        return known != null
+                && known.status() == MembershipStatus.IN_SYNC
+                && known.ackRole() != AckRole.ASYNC
+                && !member.equals(primary());
+    }
+
+    /** True if the group must survive the loss of any one site. */
+    public boolean mustSurviveSite() {
+        return switch (policy.survive()) {
+            case SITE -> true;
+            case HOST -> false;
+            case AUTO -> members.values().stream().anyMatch(this::isRemote);
+        };
+    }
+
+    /** True if the member is outside the primary's site. */
+    public boolean isRemote(Member member) {
+        return !member.site().equals(primaryMember().site());
     }
 
     /** The members that the read name resolves to: the {@link #healthyReplicas}, or else the primary. */
@@ -291,11 +322,11 @@ public record Group(
      * every acknowledged write is on one of those replicas.
      */
     public int requiredSeals() {
-        return replicas().size() - primaryTerm.requiredAcks() + 1;
+        return syncSet().size() - primaryTerm.requiredAcks() + 1;
     }
 
     /**
-     * The number of acks that the primary should wait for: half of the replicas, so that the group tolerates the loss
+     * The number of acks that the primary should wait for: half of the sync replicas, so that the group tolerates the loss
      * of either one replica or the primary. At least one, and at most what the engine supports. With bounded
      * durability, an engine that cannot wait rejects writes while no replica is attached.
      */
@@ -309,7 +340,18 @@ public record Group(
         if (durability() != Durability.LOSSLESS) {
             return 0;
         }
-        return Math.max(1, Math.min(protocol.maxRequiredAcks(), (replicas().size() + 1) / 2));
+        int local = 0;
+        int remote = 0;
+        for (Member replica : replicas()) {
+            if (replica.ackRole() == AckRole.SYNC && isRemote(replica)) {
+                remote++;
+            } else if (replica.ackRole() == AckRole.SYNC) {
+                local++;
+            }
+        }
+        // Local replicas that stand in for remote ones are no reason to require more.
+        int counted = remote > 0 && mustSurviveSite() ? remote : local + remote;
+        return Math.max(1, Math.min(protocol.maxRequiredAcks(), (counted + 1) / 2));
     }
 
     /**
@@ -431,6 +473,13 @@ public record Group(
         }
         return withMember(member.withAddress(address))
                 .withServing(new ServingMembers(dns.serving().healthy(), hosts));
+    }
+
+    /** The group with these roles, by member. Names that are no members are ignored. */
+    public Group withAckRoles(Map<String, AckRole> roles) {
+        TreeMap<String, Member> changed = new TreeMap<>(members);
+        changed.replaceAll((member, before) -> before.withAckRole(roles.getOrDefault(member, before.ackRole())));
+        return with(builder -> builder.members = changed);
     }
 
     Group withMember(Member member) {

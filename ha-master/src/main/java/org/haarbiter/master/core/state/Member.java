@@ -18,6 +18,7 @@ import org.jspecify.annotations.Nullable;
  * @param status the member's relation to the current primary
  * @param donor the member from which this one is rebuilt, until it replicates again; null if no rebuild is pending
  * @param autoRebuild null unless the leader has started a rebuild since the member was last in sync
+ * @param ackRole whether the member acknowledges commits while it is an in-sync replica
  */
 public record Member(
         String name,
@@ -28,7 +29,8 @@ public record Member(
         boolean electable,
         MembershipStatus status,
         @Nullable String donor,
-        @Nullable AutoRebuild autoRebuild) {
+        @Nullable AutoRebuild autoRebuild,
+        AckRole ackRole) {
 
     /** An agent must not be able to grow the replicated state without limit. */
     private static final int MAX_FORMER_IDS = 16;
@@ -46,7 +48,7 @@ public record Member(
             boolean electable,
             MembershipStatus status,
             @Nullable String donor) {
-        this(name, site, address, serverId, List.of(), electable, status, donor, null);
+        this(name, site, address, serverId, List.of(), electable, status, donor, null, AckRole.SYNC);
     }
 
     /** The member as its agent reports it. */
@@ -67,7 +69,7 @@ public record Member(
         List<String> former =
                 earlier.serverIds().stream().filter(id -> !id.equals(serverId)).toList();
         List<String> newest = former.subList(Math.max(0, former.size() - MAX_FORMER_IDS), former.size());
-        return new Member(name, site, address, serverId, newest, electable, status, donor, autoRebuild);
+        return new Member(name, site, address, serverId, newest, electable, status, donor, autoRebuild, ackRole);
     }
 
     Member withStatus(MembershipStatus newStatus) {
@@ -80,12 +82,19 @@ public record Member(
                 electable,
                 newStatus,
                 newStatus == MembershipStatus.OUT_OF_SYNC ? donor : null,
-                newStatus == MembershipStatus.OUT_OF_SYNC ? autoRebuild : null);
+                newStatus == MembershipStatus.OUT_OF_SYNC ? autoRebuild : null,
+                ackRole);
+    }
+
+    /** This member with another role. */
+    public Member withAckRole(AckRole role) {
+        return new Member(name, site, address, serverId, formerServerIds, electable, status, donor, autoRebuild, role);
     }
 
     /** This member at another address. */
     public Member withAddress(HostPort newAddress) {
-        return new Member(name, site, newAddress, serverId, formerServerIds, electable, status, donor, autoRebuild);
+        return new Member(
+                name, site, newAddress, serverId, formerServerIds, electable, status, donor, autoRebuild, ackRole);
     }
 
     /** True if an automatic rebuild of this member may be transferring data. */
@@ -103,11 +112,12 @@ public record Member(
                 electable,
                 status,
                 rebuild.stage() == AutoRebuild.Stage.ENDED ? null : rebuild.donor(),
-                rebuild);
+                rebuild,
+                ackRole);
     }
 
     /** This member with a rebuild that has no limits. It replaces an automatic one. */
     Member withDonor(String newDonor) {
-        return new Member(name, site, address, serverId, formerServerIds, electable, status, newDonor, null);
+        return new Member(name, site, address, serverId, formerServerIds, electable, status, newDonor, null, ackRole);
     }
 }

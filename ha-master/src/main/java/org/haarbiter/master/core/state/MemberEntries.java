@@ -309,7 +309,7 @@ public final class MemberEntries {
     }
 
     /**
-     * A new or out-of-sync member becomes a replica of the primary and may send acks.
+     * A new or out-of-sync member becomes a replica of the primary, in the {@link AckRole} that the entry gives it.
      *
      * @param removedTransactions what its agent has removed from it, and where that is saved; empty for nothing
      */

@@ -1,11 +1,14 @@
 package org.haarbiter.master.core.state;
 
 import java.util.Collections;
+import java.util.SortedMap;
 import java.util.SortedSet;
+import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/** The log entries about a group's guarantees: its policy, its required acks, and its primary's lease peers. */
+/** The log entries about a group's guarantees: its policy, its required acks and sync replicas, and its primary's lease peers. */
 public final class PolicyEntries {
     /** The entries of this file that are an {@link LogEntry.AtEpoch}. */
     sealed interface AtEpoch extends LogEntry.AtEpoch {}
@@ -27,6 +30,30 @@ public final class PolicyEntries {
             String message =
                     current.protocol().describeAcks(requiredAcks) + " (before: " + current.requiredAcks() + ")";
             return GroupChange.of(current.withRequiredAcks(requiredAcks), message, "evidence", evidence);
+        }
+    }
+
+    /**
+     * Replicas get other {@linkplain AckRole roles}. One that joins the sync set may send acks from this entry on.
+     *
+     * @param roles the new roles, by replica
+     */
+    @LogEntry.Kind("sync-replicas-changed")
+    public record SyncReplicasChanged(
+            String group, long epoch, SortedMap<String, AckRole> roles, String cause, long timestampMillis)
+            implements AtEpoch {
+        public SyncReplicasChanged {
+            roles = Collections.unmodifiableSortedMap(new TreeMap<>(roles));
+        }
+
+        @Override
+        public @Nullable GroupChange change(Group current, ClusterState state, long index) {
+            if (!current.phase().isSteady()) {
+                return null;
+            }
+            Group next = current.withAckRoles(roles);
+            String names = next.syncSet().stream().map(Member::name).collect(Collectors.joining(","));
+            return GroupChange.of(next, cause, "sync_replicas", names);
         }
     }
 
@@ -91,7 +118,12 @@ public final class PolicyEntries {
             }
             String message = policy.describe(current.protocol()) + " (before: "
                     + current.policy().describe(current.protocol()) + "): " + reason;
-            return GroupChange.of(current.withPolicy(policy), message).by(actor);
+            TreeMap<String, AckRole> roles = new TreeMap<>();
+            if (policy.durability() != Durability.LOSSLESS) {
+                current.members().keySet().forEach(member -> roles.put(member, AckRole.SYNC));
+            }
+            return GroupChange.of(current.withPolicy(policy).withAckRoles(roles), message)
+                    .by(actor);
         }
     }
 

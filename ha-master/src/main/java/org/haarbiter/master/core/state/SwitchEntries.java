@@ -4,6 +4,7 @@ import static org.haarbiter.master.core.state.Entries.details;
 
 import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.SortedMap;
 import java.util.SortedSet;
@@ -299,6 +300,7 @@ public final class SwitchEntries {
      * @param targetPosition the position that the candidate must apply before it becomes writable
      * @param compatible the members whose entire history is part of the candidate's. Every other replica is marked out
      *     of sync, because its extra writes would make it diverge silently from the new primary
+     * @param acks who acknowledges the candidate's first commits
      * @param proof why the candidate may be promoted, and what that may lose
      * @param phaseMicros see {@link SwitchFacts#phaseMicros}
      * @param evidence the observed state; for the audit log only
@@ -313,6 +315,7 @@ public final class SwitchEntries {
             long configEpoch,
             String targetPosition,
             SortedSet<String> compatible,
+            InitialAcks acks,
             Proof proof,
             SortedMap<String, Long> phaseMicros,
             SortedMap<String, String> evidence,
@@ -347,10 +350,12 @@ public final class SwitchEntries {
                             current.requiredAcks(),
                             minPosition,
                             new Phase.Promoting(targetPosition))
-                    .withWriterHistory(writerHistory(current, target));
+                    .withWriterHistory(writerHistory(current, target))
+                    .withAckRoles(acks.roles())
+                    .withAckRoles(Map.of(candidate, AckRole.SYNC));
             // The new primary has no peer list yet, so it cannot get a peer lease at this epoch until the log records
             // one.
-            next = next.withRequiredAcks(next.initialAcks())
+            next = next.withRequiredAcks(acks.lostSite().isEmpty() ? next.initialAcks() : 0)
                     .withConfigEpoch(configEpoch)
                     .withPeers(new TreeSet<>())
                     .withPendingHooks(next.pendingHooks().withCandidate(candidate));
@@ -360,7 +365,11 @@ public final class SwitchEntries {
             }
             return GroupChange.of(
                             next,
-                            candidate + ": " + proof.explanation(),
+                            candidate + ": " + proof.explanation()
+                                    + (acks.lostSite().isEmpty()
+                                            ? ""
+                                            : "; its commits wait for no ack until site " + acks.lostSite()
+                                                    + " is back"),
                             "candidate",
                             candidate,
                             "writer_id",

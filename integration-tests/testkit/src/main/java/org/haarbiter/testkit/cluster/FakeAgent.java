@@ -247,7 +247,7 @@ public final class FakeAgent implements LinkClientListener {
                 MemberReport.DataStatus.COMPLETE,
                 100,
                 new PeerLeaseStatus(new HostPort(identity.address().host(), 7401), peers, epoch, false, -1),
-                new AgentStatus(stamp, 0, 0, ""),
+                new AgentStatus(stamp, 0, 0, "", false),
                 new WatchdogStatus(WatchdogStatus.Kind.ALWAYS, 500),
                 null,
                 List.of(),
