@@ -37,7 +37,7 @@ durability: lossless                # lossless | bounded | available; for newly 
 # elasticsearch:                    # groups of clusters, fed by a message stream
 #   durability: lossless            # a cluster is promoted only after it has applied the whole stream
 # rebuild:                          # automatic rebuilds of MySQL and MariaDB members (docs/how-to/rebuild-member.md)
-#   policy: manual                  # manual | automatic; for newly adopted groups
+#   policy: manual                  # manual | automatic; for newly adopted groups. Default: automatic if the group must survive a site
 #   max-concurrent: 4               # in the whole fleet
 #   max-mib-per-second: 200         # of all of them together; 0 for no limit
 # on-quorum-loss: peer-lease        # fence: without masters, primaries reject writes once their leases expire

@@ -18,6 +18,7 @@ import org.haarbiter.master.core.rules.TransitionPlanner;
 import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
 import org.haarbiter.master.core.state.Policy;
+import org.haarbiter.master.core.state.RebuildPolicy;
 import org.haarbiter.master.core.state.Transition;
 
 /** Describes the plan or the progress of an adoption or a release. Stateless. */
@@ -117,6 +118,13 @@ final class TransitionViewBuilder {
                             : "The durability is " + policy.describe(kind) + ".");
             notices.add(
                     "Servers start read-only, and only their agents enable writes. No other tool may fail this group over.");
+            if (kind.gtidBased() && policy.rebuild() == RebuildPolicy.AUTOMATIC) {
+                notices.add(
+                        "The rebuild policy is automatic: a member that returns with commits that no client saw succeed saves them, and is"
+                                + " erased and copied from another member. To decide that yourself, run 'hactl group set "
+                                + snapshot.name()
+                                + " --rebuild manual --reason ...' after the adoption.");
+            }
             if (kind.gtidBased()) {
                 notices.add(
                         "A replica that is repointed uses the agents' replication account, and the primary's member address as its source.");

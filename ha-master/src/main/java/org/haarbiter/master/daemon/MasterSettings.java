@@ -332,7 +332,7 @@ public record MasterSettings(
                         backups(root.section("backup"), dataDirectory)),
                 timing,
                 new DecisionSettings(
-                        policies(root, timing, rebuild.oneOf("policy", RebuildPolicy.MANUAL)),
+                        policies(root, timing, rebuild),
                         root.intAt("sync-replica-timeout-millis", 10_000, timing.heartbeatTimeoutMillis(), 86_400_000),
                         root.oneOf("on-quorum-loss", QuorumLossPolicy.PEER_LEASE),
                         root.intAt("drain-timeout-millis", 5_000, 100, 600_000),
@@ -523,7 +523,10 @@ public record MasterSettings(
         return new RebuildLimits(slots, bandwidth, initialMillis, maxMillis);
     }
 
-    private static DefaultPolicies policies(SettingsSection root, Timing timing, RebuildPolicy rebuild) {
+    private static DefaultPolicies policies(SettingsSection root, Timing timing, SettingsSection rebuild) {
+        boolean namesRebuild = rebuild.has("policy");
+        RebuildPolicy rebuildPolicy =
+                namesRebuild ? rebuild.oneOf("policy", RebuildPolicy.class) : RebuildPolicy.MANUAL;
         Policy defaults = policy(root, timing, Policy.LOSSLESS);
         SettingsSection redis = root.section("redis");
         long minLagMillis = RuleSettings.minLagLimitMillis(
@@ -550,11 +553,12 @@ public record MasterSettings(
                 PromotionPolicy.DEFAULT.priorities());
         return new DefaultPolicies(
                 defaults.withPromotion(promotion)
-                        .withRebuild(rebuild)
+                        .withRebuild(rebuildPolicy)
                         .withSurvive(root.oneOf("survive", Survival.AUTO)),
                 (problem == null ? asynchronous : fallback).withPromotion(promotion),
                 policy(root.section("elasticsearch"), timing, Policy.LOSSLESS).withPromotion(promotion),
-                root.oneOf("adoption", AdoptionMode.MANUAL));
+                root.oneOf("adoption", AdoptionMode.MANUAL),
+                namesRebuild);
     }
 
     private static Policy policy(SettingsSection root, Timing timing, Policy defaults) {

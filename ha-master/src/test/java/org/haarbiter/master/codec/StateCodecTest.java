@@ -107,10 +107,18 @@ class StateCodecTest {
                 new TreeSet<>(Set.of(new HostPort("10.0.0.1", 3306), new HostPort("10.0.0.2", 3306)));
         return List.of(
                 new MemberEntries.GroupRegistered(new RegisteredGroup(
-                        "h", "redis", ReplicationProtocol.REDIS, Policy.AVAILABLE, addresses, "me", "import", 1)),
+                        "h",
+                        "redis",
+                        ReplicationProtocol.REDIS,
+                        Policy.AVAILABLE,
+                        false,
+                        addresses,
+                        "me",
+                        "import",
+                        1)),
                 new MemberEntries.GroupDeleted("h", 0, "me", "by mistake", 1),
                 new MemberEntries.GroupRegistered(new RegisteredGroup(
-                        "g", "mysql", ReplicationProtocol.MYSQL, Policy.LOSSLESS, addresses, "me", "import", 1)),
+                        "g", "mysql", ReplicationProtocol.MYSQL, Policy.LOSSLESS, true, addresses, "me", "import", 1)),
                 new MemberEntries.GroupAdopted(
                         "g",
                         "mysql",

@@ -87,6 +87,12 @@ class MasterSettingsTest {
                         MASTERS, "m1", "rebuild: {policy: automatic, max-concurrent: 3, max-mib-per-second: 100}")
                 .decisions();
         assertThat(decisions.policies().semiSync().rebuild()).isEqualTo(RebuildPolicy.AUTOMATIC);
+        assertThat(decisions.policies().namesRebuild()).isTrue();
+        assertThat(read(MASTERS, "m1", "rebuild: {max-concurrent: 3}")
+                        .decisions()
+                        .policies()
+                        .namesRebuild())
+                .isFalse();
         assertThat(decisions.rebuilds().slotMibPerSecond()).isEqualTo(33);
         assertThatThrownBy(() -> read(MASTERS, "m1", "rebuild: {max-mib-per-second: 3}"))
                 .hasMessageContaining("must be at least 4");

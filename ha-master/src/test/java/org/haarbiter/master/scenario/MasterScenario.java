@@ -23,6 +23,7 @@ import org.haarbiter.common.api.PolicyPatch;
 import org.haarbiter.common.api.SiteSpec;
 import org.haarbiter.common.api.SwitchView;
 import org.haarbiter.common.api.TrafficClassSpec;
+import org.haarbiter.common.api.TransitionView;
 import org.haarbiter.common.model.ClusterNode;
 import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.Heartbeat;
@@ -91,7 +92,7 @@ final class MasterScenario {
     private static final String VERBS =
             "config, leader, step-down, partition, peer-report, steady, heartbeat, send, deliver, converge, wait, stall,"
                     + " commit, fail, replay, dns-verified, sources, promote, switchover, failover, rebuild, accept, remove, demote, pause,"
-                    + " resume, policy, ack, adopt, release, hand-over, take-over, delete, register, schedule, confirm, unschedule, fence,"
+                    + " resume, policy, ack, adopt, plan, release, hand-over, take-over, delete, register, schedule, confirm, unschedule, fence,"
                     + " unfence, rebuilds, drills, drill, traffic-class, hook, site, downtime, downtime-end, why, show, outage, restart,"
                     + " restart-without-log, apply, backup, restore, new-secret, dns-repair, truncation, problems, dns, resolved";
 
@@ -207,6 +208,7 @@ final class MasterScenario {
                                 line.arguments().contains("--ignore-unmanaged-replicas"),
                                 "ann",
                                 "trial"));
+            case "plan" -> printAdoptionPlan(line);
             case "release" ->
                 submit(
                         requireLeader(line),
@@ -416,6 +418,13 @@ final class MasterScenario {
                             Policy.DEFAULT_PRIORITY));
                 case "adoption" ->
                     policies = policies.withAdoption(AdoptionMode.valueOf(parts[1].toUpperCase(Locale.ROOT)));
+                case "rebuild" ->
+                    policies = new DefaultPolicies(
+                            policies.semiSync(),
+                            policies.asynchronous(),
+                            policies.streamed(),
+                            policies.adoption(),
+                            !parts[1].equals("unset"));
                 case "cooldown" -> {
                     int initialMillis = line.millis(parts[1], "a cooldown");
                     cooldown = new FailoverCooldown(initialMillis, 8 * initialMillis, 100 * initialMillis);
@@ -429,7 +438,7 @@ final class MasterScenario {
                     throw line.error("unknown setting '" + parts[0]
                             + "' (known: heartbeat-timeout, lease, replica-wait, drain-timeout, durability,"
                             + " max-lag, sync-replica-timeout, cooldown, switchover-hook-timeout,"
-                            + " failover-hook-timeout, adoption, stamps)");
+                            + " failover-hook-timeout, adoption, rebuild, stamps)");
             }
             settings = new RuleSettings(
                     heartbeatTimeout,
@@ -786,9 +795,12 @@ final class MasterScenario {
     private static AdminCommand registerCommand(ScenarioLine line) {
         List<String> members = new ArrayList<>();
         String durability = null;
+        String rebuild = null;
         for (String token : line.arguments()) {
             if (token.startsWith("durability=")) {
                 durability = line.pair(token)[1];
+            } else if (token.startsWith("rebuild=")) {
+                rebuild = line.pair(token)[1];
             } else {
                 members.add(ScenarioAgent.address(token).toString());
             }
@@ -796,7 +808,7 @@ final class MasterScenario {
         return new AdminCommand.RegisterGroup(
                 GROUP,
                 new GroupRegistration("mysql", "mysql", members),
-                new PolicyPatch(durability, null, null, null, null, null, null, null, null, null, null),
+                new PolicyPatch(durability, null, null, null, null, null, null, null, null, rebuild, null),
                 "ann",
                 "migration");
     }
@@ -976,6 +988,22 @@ final class MasterScenario {
                             + member.replication().source() + "'"));
         } catch (AdminException e) {
             throw line.error("the group can't be read: " + e.getMessage());
+        }
+    }
+
+    private void printAdoptionPlan(ScenarioLine line) {
+        try {
+            TransitionView plan = Views.transition(
+                    requireLeader(line),
+                    new AdminBackend.TransitionQuery(GROUP, "adopt", false, false),
+                    nanos(),
+                    wallMillis());
+            print("the plan is " + plan.state());
+            plan.notices().stream()
+                    .filter(notice -> line.arguments().stream().allMatch(notice::contains))
+                    .forEach(this::print);
+        } catch (AdminException e) {
+            throw line.error("there is no plan: " + e.getMessage());
         }
     }
 

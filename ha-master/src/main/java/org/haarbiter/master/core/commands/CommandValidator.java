@@ -225,11 +225,9 @@ public final class CommandValidator {
         }
         ReplicationProtocol kind = CommandArguments.protocol(command.registration());
         SortedSet<HostPort> members = CommandArguments.memberAddresses(command.registration());
-        PolicyResult result = applyPolicyChange(
-                snapshot,
-                kind,
-                snapshot.settings().policies().of(kind),
-                Objects.requireNonNullElse(command.policy(), PolicyPatch.NONE));
+        DefaultPolicies defaults = snapshot.settings().policies();
+        PolicyPatch patch = Objects.requireNonNullElse(command.policy(), PolicyPatch.NONE);
+        PolicyResult result = applyPolicyChange(snapshot, kind, defaults.of(kind), patch);
         Policy policy = result.policy();
         return policy == null
                 ? CommandOutcome.rejected(result.problem())
@@ -239,6 +237,7 @@ public final class CommandValidator {
                                 command.registration().engine(),
                                 kind,
                                 policy,
+                                defaults.namesRebuild() || patch.rebuild() != null,
                                 members,
                                 command.actor(),
                                 command.reason(),

@@ -15,8 +15,10 @@ import org.jspecify.annotations.Nullable;
  * @param streamed the policy for groups whose members consume writes from a message stream, such as Elasticsearch
  *     clusters
  * @param adoption whether groups are adopted without a command
+ * @param namesRebuild true if an operator has chosen the rebuild policy of {@code semiSync}; see {@link GroupSnapshot#policyOnAdoption}
  */
-public record DefaultPolicies(Policy semiSync, Policy asynchronous, Policy streamed, AdoptionMode adoption) {
+public record DefaultPolicies(
+        Policy semiSync, Policy asynchronous, Policy streamed, AdoptionMode adoption, boolean namesRebuild) {
 
     /** Loses at most ten seconds of writes. If no replica is left, writes continue after a timeout. */
     public static final Policy ASYNCHRONOUS =
@@ -36,12 +38,13 @@ public record DefaultPolicies(Policy semiSync, Policy asynchronous, Policy strea
                 policy,
                 policy.durability() == Durability.LOSSLESS ? ASYNCHRONOUS : policy,
                 policy,
-                AdoptionMode.AUTOMATIC);
+                AdoptionMode.AUTOMATIC,
+                true);
     }
 
     /** A copy with this adoption mode. */
     public DefaultPolicies withAdoption(AdoptionMode mode) {
-        return new DefaultPolicies(semiSync, asynchronous, streamed, mode);
+        return new DefaultPolicies(semiSync, asynchronous, streamed, mode, namesRebuild);
     }
 
     /** The reason why groups with this protocol cannot have this durability; null if they can. */

@@ -21,6 +21,7 @@ import org.haarbiter.master.core.state.GroupTombstone;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.Pause;
 import org.haarbiter.master.core.state.Policy;
+import org.haarbiter.master.core.state.RebuildPolicy;
 import org.haarbiter.master.core.state.RegisteredGroup;
 import org.haarbiter.master.core.state.SiteState;
 import org.jspecify.annotations.Nullable;
@@ -152,12 +153,31 @@ public record GroupSnapshot(
         return Objects.requireNonNull(group, "the group is not adopted");
     }
 
-    /** The policy that the group gets if it is adopted with this protocol. */
+    /**
+     * The policy that the group gets if it is adopted with this protocol. A SQL group that must survive a site is rebuilt automatically unless
+     * an operator has chosen otherwise: the members of a lost site may return with unacknowledged commits, and would stay out of the group.
+     */
     public Policy policyOnAdoption(ReplicationProtocol kind) {
         RegisteredGroup registered = registered();
-        return registered != null && registered.protocol() == kind
-                ? registered.policy()
-                : settings.policies().of(kind);
+        Policy policy = settings.policies().of(kind);
+        boolean namesRebuild = settings.policies().namesRebuild();
+        if (registered != null && registered.protocol() == kind) {
+            policy = registered.policy();
+            namesRebuild = registered.namesRebuild();
+        }
+        boolean mustSurviveSite = switch (policy.survive()) {
+            case SITE -> true;
+            case HOST -> false;
+            case AUTO ->
+                reports.values().stream()
+                                .map(member -> member.report().site())
+                                .distinct()
+                                .count()
+                        > 1;
+        };
+        return kind.gtidBased() && mustSurviveSite && !namesRebuild
+                ? policy.withRebuild(RebuildPolicy.AUTOMATIC)
+                : policy;
     }
 
     /** The registered addresses for which no agent currently reports; empty if the group is not registered. */

@@ -15,6 +15,7 @@ import org.haarbiter.common.model.position.ReplicationProtocol;
  * @param engine the engine that its agents must report; only compared as a string
  * @param protocol how its positions compare
  * @param policy the policy that the group gets on adoption
+ * @param namesRebuild true if the operator has chosen the rebuild policy, here or in the masters' settings
  * @param members the addresses of all its servers, never empty
  * @param actor the operator who registered the group
  * @param reason the operator's reason
@@ -25,6 +26,7 @@ public record RegisteredGroup(
         String engine,
         ReplicationProtocol protocol,
         Policy policy,
+        boolean namesRebuild,
         SortedSet<HostPort> members,
         String actor,
         String reason,

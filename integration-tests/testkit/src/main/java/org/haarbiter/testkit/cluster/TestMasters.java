@@ -62,19 +62,23 @@ public final class TestMasters {
                     dns:
                       zone: %s
                     %s""".formatted(
-                            i,
-                            masterLines,
-                            (spec.masterSettings().contains("adoption:") ? "" : "adoption: automatic\n")
-                                    + spec.masterSettings(),
-                            // Most tests inject repeated faults, and a cooldown would delay each failover.
-                            spec.productDefaults() || spec.masterSettings().contains("failover-cooldown")
+                    i,
+                    masterLines,
+                    (spec.masterSettings().contains("adoption:") ? "" : "adoption: automatic\n")
+                            // Most tests examine a diverged member before they rebuild it.
+                            + (spec.productDefaults() || spec.masterSettings().contains("rebuild:")
                                     ? ""
-                                    : "failover-cooldown: {initial-millis: 0}\n",
-                            durabilityLines(),
-                            spec.profile(),
-                            TestCluster.ZONE,
-                            (dns.providerConfig(i) + (spec.productDefaults() ? "" : "verify-interval-millis: 5000\n"))
-                                    .indent(2));
+                                    : "rebuild: {policy: manual}\n")
+                            + spec.masterSettings(),
+                    // Most tests inject repeated faults, and a cooldown would delay each failover.
+                    spec.productDefaults() || spec.masterSettings().contains("failover-cooldown")
+                            ? ""
+                            : "failover-cooldown: {initial-millis: 0}\n",
+                    durabilityLines(),
+                    spec.profile(),
+                    TestCluster.ZONE,
+                    (dns.providerConfig(i) + (spec.productDefaults() ? "" : "verify-interval-millis: 5000\n"))
+                            .indent(2));
             processes.configure("m" + i, topology.masterHost(i), config);
         }
     }
