@@ -12,6 +12,7 @@ const
   CATCH_UP: false;
   DEGRADE: false;
   REMOVAL: false;
+  SYNC_SET: false;              -- replicas leave and join the sync set, in any order
   DATA_LOSS: false;             -- one server, once, loses the write in a crash, and its agent knows that it may have
   CANCELLATION: false;          -- MariaDB: KILL ends the wait of a commit
 
@@ -36,8 +37,13 @@ const
   RESTARTED_NEEDS_PROOF: true;  -- a primary that may have lost data is not selected on its own report
   CANCEL_RESETS_CLIENT: true;   -- the agent resets the client of a stalled commit before that can cancel it
   RELEASE_NEEDS_HOLDERS: true;  -- the report of a replica replaces its lost ack only if it shows the write
+  JOIN_LOGGED_FIRST: true;      -- a replica sends acks only after the log has added it to the sync set
+  LEAVE_CONFIRMED: true;        -- it counts until it has reported that it sends none
+  LEAVE_KEEPS_HOLDERS: true;    -- ... and W others have reached a barrier since
+  KEEP_ATTACHED: true;          -- a selection does not drop a replica that may already send acks to the candidate
+  COUNT_ONLY_SYNC: true;        -- an asynchronous replica does not count as sealed
 
-  -- Assumption: no server is promoted while a member that does not count replicates from it.
+  -- Assumption: no server is promoted while a member that is out of sync replicates from it.
   NO_STALE_FOLLOWER: true;
 
 type
@@ -48,6 +54,7 @@ var
   srv: array [Server] of record
     role: enum { Idle, Replica, Primary };   -- Idle: fenced, drained, sealed, restarted or down
     source: Server;
+    sendsAcks: boolean;
     acks: Acks;                              -- W on the server
     current: boolean;                        -- it is sealed, drained or writable at the log's epoch
     replaced: boolean;                       -- writable, but another server was promoted later
@@ -64,7 +71,9 @@ var
   log: record                                -- the Raft log
     phase: enum { Steady, Sealing, Draining };
     primary: Server;
-    counts: array [Server] of boolean;       -- the R replicas
+    counts: array [Server] of boolean;       -- the sync set: the R replicas
+    leaving: array [Server] of boolean;      -- those of them that are told to send no acks
+    async: array [Server] of boolean;        -- the other in-sync replicas
     acks: Acks;                              -- W in the log
     minPosition: boolean;
     catchUp: enum { NoCatchUp, WithoutWrite, WithWrite };
@@ -73,7 +82,8 @@ var
 
   rep: array [Server] of record              -- the leader's reports, which may be arbitrarily old
     kind: enum { Other, Sealed, Writable, Exited };
-    beforeProbe: boolean;                    -- the primary was probed after this exit or loss was reported
+    beforeProbe: boolean;                    -- the primary was probed after this exit, loss or end of acks was reported
+    acksDisabled: boolean;                   -- reported under the goal that made it leave
     has: boolean;
     waiting: boolean;
     acks: Acks;
@@ -94,9 +104,15 @@ function InCommit(s: Server): boolean; begin return (write = Waiting | write = R
 
 function Follows(s: Server; p: Server): boolean; begin return srv[s].role = Replica & srv[s].source = p; end;
 
+function Acknowledges(s: Server; p: Server): boolean; begin return Follows(s, p) & srv[s].sendsAcks; end;
+
+function IsInSync(s: Server): boolean; begin return log.counts[s] | log.async[s]; end;
+
+function IsSync(wanted: boolean): boolean; begin return wanted | !SYNC_SET; end;
+
 function HasExited(s: Server): boolean; begin return rep[s].kind = Exited; end;
 
-function IsSealed(s: Server): boolean; begin return log.counts[s] & rep[s].kind = Sealed; end;
+function IsSealed(s: Server): boolean; begin return IsInSync(s) & rep[s].kind = Sealed; end;
 
 function PrimaryReports(): boolean; begin return log.phase = Steady & rep[log.primary].kind = Writable; end;
 
@@ -108,20 +124,31 @@ end;
 
 function HasBarrier(s: Server): boolean; begin return PrimaryReports() & (rep[s].beforeProbe | !BARRIER_AFTER_PROBE); end;
 
+-- MembershipRules.mayStopCounting
+function OthersHold(s: Server): boolean;
+var holders: 0..N;
+begin
+  holders := 0;
+  for o: Server do if o != s & log.counts[o] & (InBarrier() -> rep[o].has) then holders := holders + 1; end; end;
+  return holders >= log.acks;
+end;
+
 -- LosslessProof.proofGap
 function ProofHolds(): boolean;
 var n: 0..N;
 begin
   n := 0;
-  for s: Server do if IsSealed(s) & !(COUNT_ONLY_COMPLETE & rep[s].incomplete) then n := n + 1; end; end;
+  for s: Server do
+    if IsSealed(s) & (log.counts[s] | !COUNT_ONLY_SYNC) & !(COUNT_ONLY_COMPLETE & rep[s].incomplete) then n := n + 1; end;
+  end;
   return (PROOF_NEEDS_ACKS ? log.acks > 0 & n + log.acks >= Replicas() + (SEAL_QUORUM ? 1 : 0) : n >= Replicas())
-    & ((exists s: Server do !log.counts[s] & s != log.primary & rep[s].has end)
+    & ((exists s: Server do !IsInSync(s) & s != log.primary & rep[s].has end)
         -> (log.minPosition | exists s: Server do IsSealed(s) & rep[s].has end));
 end;
 
 function IsMostAdvanced(s: Server): boolean;
 begin
-  return rep[s].has | !(MOST_ADVANCED & exists o: Server do IsSealed(o) & rep[o].has end);
+  return rep[s].has | !(MOST_ADVANCED & exists o: Server do IsSealed(o) & log.counts[o] & rep[o].has end);
 end;
 
 function IsProved(s: Server): boolean;
@@ -132,28 +159,36 @@ end;
 -- Never called during the server's commit: a write whose client is disconnected cannot violate an invariant.
 procedure Stop(s: Server);
 begin
-  srv[s].role := Idle; srv[s].acks := 0; srv[s].replaced := false; srv[s].current := false;
+  srv[s].role := Idle; srv[s].acks := 0; srv[s].replaced := false; srv[s].current := false; srv[s].sendsAcks := false;
   undefine srv[s].source;
+end;
+
+procedure SetRole(s: Server; counts: boolean; leaving: boolean; async: boolean);
+begin
+  log.counts[s] := counts; log.leaving[s] := leaving; log.async[s] := async; rep[s].acksDisabled := false;
 end;
 
 procedure NextEpoch();
 begin
   log.catchUp := NoCatchUp;
   for s: Server do
-    srv[s].current := false; rep[s].acks := 0; rep[s].waiting := false; rep[s].beforeProbe := false;
+    srv[s].current := false; rep[s].acks := 0; rep[s].waiting := false; rep[s].beforeProbe := false; rep[s].acksDisabled := false;
     rep[s].kind := HasExited(s) ? Exited : Other;
     log.catchingUp[s] := false;
   end;
 end;
 
 -- SelectionEntry and CandidateSelected
-procedure Select(s: Server; keepsAll: boolean);
+procedure Select(s: Server; keepsAll: boolean; sync: boolean);
+var kept: boolean; attached: boolean;
 begin
   for o: Server do
-    log.counts[o] := o != s & log.counts[o]
+    kept := o != s & IsInSync(o)
       & (keepsAll | !DROP_UNSEALED | (log.catchingUp[o]
           ? log.catchUp = WithoutWrite | rep[s].has
           : rep[o].kind = Sealed & (rep[o].has -> rep[s].has)));
+    attached := KEEP_ATTACHED & (log.catchingUp[o] | (log.counts[o] & (keepsAll | rep[o].kind != Sealed)));
+    SetRole(o, kept & (sync | attached), kept & !sync & attached, kept & !sync & !attached);
     log.catchingUp[o] := false;
   end;
   log.phase := Steady; log.catchUp := NoCatchUp; log.primary := s; log.minPosition := rep[s].has; log.acks := DesiredAcks();
@@ -163,7 +198,7 @@ ruleset p: Server do startstate
   clear srv; clear rep; clear log;
   write := Unsent; undefine origin; log.primary := p; lossHappened := false;
   for s: Server do
-    srv[s].current := s = p; log.counts[s] := s != p;
+    srv[s].current := s = p; srv[s].sendsAcks := s != p; log.counts[s] := s != p;
     if s = p then srv[s].role := Primary; undefine srv[s].source; else srv[s].role := Replica; srv[s].source := p; end;
   end;
   log.acks := DesiredAcks(); srv[p].acks := log.acks;
@@ -176,13 +211,13 @@ ruleset s: Server do
 
   rule "replicate" srv[s].role = Replica & srv[srv[s].source].has ==>
     srv[s].has := true;
-    if write = Waiting & origin = srv[s].source then srv[s].acked := true; end;
+    if write = Waiting & Acknowledges(s, origin) then srv[s].acked := true; end;
   end;
 
   rule "crash, unreported" !InCommit(s) ==> Stop(s); end;
 
   rule "crash, reported" !InCommit(s) ==>    -- the report keeps the last position that the agent saw
-    Stop(s); rep[s].kind := Exited; rep[s].beforeProbe := false; rep[s].acks := 0; rep[s].waiting := false;
+    Stop(s); rep[s].kind := Exited; rep[s].beforeProbe := false; rep[s].acks := 0; rep[s].waiting := false; rep[s].acksDisabled := false;
   end;
 
   -- The leader learns of it before it decides again. guarantees.md excludes the loss of a write's only copy, and of a candidate's.
@@ -193,31 +228,33 @@ ruleset s: Server do
   end;
 
   rule "report" true ==>
-    if HasExited(s) | !srv[s].incomplete then rep[s].beforeProbe := false; end;
+    if HasExited(s) | !srv[s].incomplete | log.leaving[s] then rep[s].beforeProbe := false; end;
+    rep[s].acksDisabled := log.leaving[s] & (!LEAVE_CONFIRMED | (Follows(s, log.primary) & !srv[s].sendsAcks));
     rep[s].kind := !srv[s].current ? Other : (srv[s].role = Idle ? Sealed : Writable);
     rep[s].waiting := InCommit(s) & rep[s].kind = Writable;
     rep[s].has := srv[s].has & !InCommit(s);
     rep[s].acks := rep[s].kind = Writable ? srv[s].acks : 0;
     rep[s].incomplete := srv[s].incomplete;
     if rep[s].kind = Writable then
-      for d: Server do rep[d].beforeProbe := d != s & (HasExited(d) | rep[d].incomplete); end;
+      for d: Server do rep[d].beforeProbe := d != s & (HasExited(d) | rep[d].incomplete | rep[d].acksDisabled); end;
     end;
   end;
 
   -- Goals. An agent may miss any number of them. A restarted server gets one only after it has reported.
 
   rule "goal: seal or drain" !HasExited(s) & !InCommit(s)
-      & (log.phase = Sealing | (!log.counts[s] & (s != log.primary | log.phase = Draining))) ==>
+      & (log.phase = Sealing | (!IsInSync(s) & (s != log.primary | log.phase = Draining))) ==>
     Stop(s); srv[s].current := true;
   end;
 
-  rule "goal: follow" !HasExited(s) & !InCommit(s) & log.phase != Sealing & log.counts[s] ==>
+  rule "goal: follow" !HasExited(s) & !InCommit(s) & log.phase != Sealing & IsInSync(s) ==>
     Stop(s); srv[s].role := Replica; srv[s].source := log.primary;
+    srv[s].sendsAcks := !log.leaving[s] & (log.counts[s] | !JOIN_LOGGED_FIRST);
   end;
 
   ruleset donor: Server do
     rule "goal: catch up" !HasExited(s) & log.catchingUp[s] & donor != s & IsSealed(donor) & (rep[donor].has = (log.catchUp = WithWrite)) ==>
-      Stop(s); srv[s].role := Replica; srv[s].source := donor;
+      Stop(s); srv[s].role := Replica; srv[s].source := donor; srv[s].sendsAcks := true;
     end;
   end;
 
@@ -235,22 +272,16 @@ ruleset s: Server do
   ruleset w: Acks do
     rule "goal: primary" !HasExited(s) & log.phase = Steady & s = log.primary & (w > 0 | DEGRADE)
         & !(srv[s].incomplete & !srv[s].current)
-        & !(NO_STALE_FOLLOWER & exists o: Server do Follows(o, s) & !log.counts[o] end)
+        & !(NO_STALE_FOLLOWER & exists o: Server do Follows(o, s) & !IsInSync(o) end)
         & (w = log.acks | (w > log.acks & w <= DesiredAcks()) | !LOWER_IN_LOG_FIRST) ==>
       for o: Server do srv[o].replaced := o != s & srv[o].role = Primary; end;
-      srv[s].role := Primary; srv[s].acks := w; srv[s].current := true; srv[s].incomplete := false; undefine srv[s].source;
+      srv[s].role := Primary; srv[s].acks := w; srv[s].current := true; srv[s].incomplete := false; srv[s].sendsAcks := false;
+      undefine srv[s].source;
       if RAISE_AFTER_PROBE & rep[s].acks > w then rep[s].acks := w; end;
     end;
   end;
 
   -- Decisions about one member.
-
-  rule "log: select replica" log.phase = Sealing & IsSealed(s) & ProofHolds() & IsProved(s) ==> Select(s, false); end;
-
-  rule "log: select old primary" log.phase = Sealing & s = log.primary & rep[s].kind = Sealed & IsProved(s)
-      & (!rep[s].incomplete | ProofHolds() | !RESTARTED_NEEDS_PROOF) ==>
-    Select(s, !rep[s].incomplete);
-  end;
 
   ruleset donor: Server do
     rule "log: start catch-up" CATCH_UP & log.phase = Sealing & log.catchUp = NoCatchUp & s != donor & IsSealed(s) & IsSealed(donor)
@@ -259,34 +290,45 @@ ruleset s: Server do
     end;
   end;
 
-  rule "log: select after catch-up" log.catchUp != NoCatchUp & IsSealed(s) & IsMostAdvanced(s)
-      & (rep[s].has | log.catchUp = WithoutWrite | !CATCH_UP_KEEPS_POSITION) ==>
-    Select(s, false);
-  end;
+  ruleset wanted: boolean do
+    rule "log: select replica" log.phase = Sealing & IsSealed(s) & ProofHolds() & IsProved(s) ==> Select(s, false, IsSync(wanted)); end;
 
-  rule "log: select in switchover" log.phase = Draining & log.counts[s] & !HasExited(s)
-      & (rep[log.primary].kind = Sealed | !DRAIN_FIRST) & !(DRAIN_SAME_PROCESS & rep[log.primary].incomplete)
-      & (rep[log.primary].has -> rep[s].has) ==>
-    Select(s, true);
+    rule "log: select old primary" log.phase = Sealing & s = log.primary & rep[s].kind = Sealed & IsProved(s)
+        & (!rep[s].incomplete | ProofHolds() | !RESTARTED_NEEDS_PROOF) ==>
+      Select(s, !rep[s].incomplete, IsSync(wanted));
+    end;
+
+    rule "log: select after catch-up" log.catchUp != NoCatchUp & IsSealed(s) & IsMostAdvanced(s)
+        & (rep[s].has | log.catchUp = WithoutWrite | !CATCH_UP_KEEPS_POSITION) ==>
+      Select(s, false, IsSync(wanted));
+    end;
+
+    rule "log: select in switchover" log.phase = Draining & IsInSync(s) & !HasExited(s)
+        & (rep[log.primary].kind = Sealed | !DRAIN_FIRST) & !(DRAIN_SAME_PROCESS & rep[log.primary].incomplete)
+        & (rep[log.primary].has -> rep[s].has) ==>
+      Select(s, true, IsSync(wanted));
+    end;
+
+    rule "log: join" PrimaryReports() & !IsInSync(s) & s != log.primary & rep[s].kind = Sealed & (rep[s].has -> rep[log.primary].has) ==>
+      SetRole(s, IsSync(wanted), false, !IsSync(wanted));
+    end;
   end;
 
   rule "log: out of sync" log.counts[s] & HasExited(s) & HasBarrier(s)
       & (exists o: Server do log.counts[o] & !HasExited(o) end)
       & (forall o: Server do (log.counts[o] & !HasExited(o) & InBarrier()) -> rep[o].has end) ==>
-  var holders: 0..N;
-  begin
-    holders := 0;
-    for o: Server do if o != s & log.counts[o] & (InBarrier() -> rep[o].has) then holders := holders + 1; end; end;
-    if holders >= log.acks | !EXIT_KEEPS_HOLDERS then log.counts[s] := false; end;
+    if OthersHold(s) | !EXIT_KEEPS_HOLDERS then SetRole(s, false, false, false); end;
   end;
+
+  rule "log: join the sync set" PrimaryReports() & (log.async[s] | log.leaving[s]) ==> SetRole(s, true, false, false); end;
+
+  rule "log: start leaving" SYNC_SET & PrimaryReports() & IsInSync(s) ==> SetRole(s, true, true, false); end;
+
+  rule "log: finish leaving" rep[s].acksDisabled & HasBarrier(s) & (OthersHold(s) | !LEAVE_KEEPS_HOLDERS) ==> SetRole(s, false, false, true); end;
 
   rule "log: remove" REMOVAL & log.counts[s] & HasExited(s) & HasBarrier(s) ==>
-    log.counts[s] := false;
+    SetRole(s, false, false, false);
     if REMOVAL_LOGS_POSITION & InBarrier() then log.minPosition := true; end;
-  end;
-
-  rule "log: join" PrimaryReports() & !log.counts[s] & s != log.primary & rep[s].kind = Sealed & (rep[s].has -> rep[log.primary].has) ==>
-    log.counts[s] := true;
   end;
 end;
 
@@ -338,11 +380,11 @@ invariant "NoAckedWriteLost"
 -- A replica of the latest primary has nothing that this lacks.
 invariant "ReplicasDoNotDiverge"
   forall s: Server do
-    (log.counts[s] & Follows(s, log.primary) & srv[s].has & srv[log.primary].role = Primary) -> srv[log.primary].has
+    (IsInSync(s) & Follows(s, log.primary) & srv[s].has & srv[log.primary].role = Primary) -> srv[log.primary].has
   end;
 
 -- A replaced primary cannot collect the acks for a new write.
 invariant "AtMostOneAcknowledgingPrimary"
   forall p: Server do srv[p].replaced -> srv[p].acks > 0 & !exists a: Server do exists b: Server do
-    Follows(a, p) & Follows(b, p) & (a != b | srv[p].acks = 1)
+    Acknowledges(a, p) & Acknowledges(b, p) & (a != b | srv[p].acks = 1)
   end end end;
