@@ -244,6 +244,11 @@ final class InvariantChecker {
         return writer == null ? "" : writer.name;
     }
 
+    /** True if a client of the group has seen a write succeed since this time. */
+    boolean hasAcknowledgedSince(SimGroup group, long nanos) {
+        return history(group.name).lastAckNanos >= nanos;
+    }
+
     /** The primary of the highest epoch that any agent has accepted. */
     String latestPrimary(SimGroup group) {
         return history(group.name).primaries.lastEntry().getValue();
@@ -1076,6 +1081,26 @@ final class InvariantChecker {
                 return "the read records omit " + server.name + ", although it replicates";
             }
         }
-        return RebuildFaults.pendingRebuild(world, simGroup);
+        String misplaced = misplacedAcks(group, simGroup);
+        return misplaced != null ? misplaced : RebuildFaults.pendingRebuild(world, simGroup);
+    }
+
+    /**
+     * Why the sync set is not what the policy asks for; null if it is. With invariant 4, that puts every acknowledged write of a group that
+     * must survive a site into two sites.
+     */
+    private static @Nullable String misplacedAcks(Group group, SimGroup servers) {
+        List<Member> working = group.replicas().stream()
+                .filter(replica -> replica.electable() && !servers.server(replica.name()).brokenApplier)
+                .toList();
+        List<Member> remote = working.stream().filter(group::isRemote).toList();
+        List<Member> expected = group.mustSurviveSite() && !remote.isEmpty() ? remote : working;
+        // Local replicas join only when they are needed, and broken ones leave only when they can.
+        boolean decided =
+                group.isLosslessByAcks() && !expected.isEmpty() && (!group.mustSurviveSite() || !remote.isEmpty());
+        return decided && !group.syncSet().equals(expected)
+                ? "the sync set is "
+                        + group.syncSet().stream().map(Member::name).toList()
+                : null;
     }
 }

@@ -144,7 +144,8 @@ public final class Simulation {
         // Only CatchUpFaults enables the catch-up, so that changes to it do not affect the other seeds.
         Policy policy = (redis ? randomAsyncPolicy(engineRandom) : unattended ? Policy.LOSSLESS : randomPolicy)
                 .withPromotion(new PromotionPolicy(SitePolicy.ANY, 0, new TreeMap<>()))
-                .withRebuild(rebuilds || unattended ? RebuildPolicy.AUTOMATIC : RebuildPolicy.MANUAL);
+                .withRebuild(rebuilds || unattended ? RebuildPolicy.AUTOMATIC : RebuildPolicy.MANUAL)
+                .withSurvive(random.split("survive").percent(25) ? Survival.HOST : Survival.AUTO);
         boolean lossless = policy.durability() == Durability.LOSSLESS;
         int members = unattended ? 3 + random.nextInt(3) : 2 + random.nextInt(4);
         SeededRandom groupsRandom = random.split("mass");
@@ -342,7 +343,7 @@ public final class Simulation {
                 && world.isBlockedBy(group, Rule.SELECT_FAILOVER_CANDIDATE);
     }
 
-    /** Cuts off a healthy group's primary and a minority of the masters, and never heals that. Writes must resume. */
+    /** Cuts off a healthy group's primary and a minority of the masters, or a site, and never heals that. Writes must resume. */
     private static void surviveLastingFaults(World world, SeededRandom random) {
         world.runFor(GRACE_PERIOD);
         SimGroup group = world.groups.get(random.nextInt(world.groups.size()));
@@ -352,6 +353,26 @@ public final class Simulation {
             // above.
             world.count("unattended-without-redundancy");
             return;
+        }
+        if (committed.isLosslessByAcks()
+                && committed.mustSurviveSite()
+                && committed.replicas().size() == group.servers.size() - 1
+                && random.percent(60)) {
+            surviveSiteLoss(
+                    world,
+                    group,
+                    committed
+                            .member(group.servers.get(random.nextInt(group.servers.size())).name)
+                            .site());
+            return;
+        }
+        if (committed.isLosslessByAcks() && committed.replicas().size() > 2 && random.percent(50)) {
+            world.count("replica-lost-for-good");
+            world.partition(committed
+                    .replicas()
+                    .get(random.nextInt(committed.replicas().size()))
+                    .name()::equals);
+            world.runFor(2 * GRACE_PERIOD);
         }
         world.count("fault-never-healed");
         String primary = committed.primary();
@@ -364,6 +385,22 @@ public final class Simulation {
             throw new InvariantChecker.Violation(
                     "liveness",
                     "group " + group.name + " has not replaced " + primary + "; " + world.explain(group.name));
+        }
+    }
+
+    private static void surviveSiteLoss(World world, SimGroup group, String site) {
+        world.count("site-lost-for-good");
+        world.partition(host -> site.equals(world.sites.get(host)));
+        world.runFor(SECOND);
+        long lostNanos = world.eventQueue.now();
+        if (!world.runUntil(
+                () -> world.invariants.hasAcknowledgedSince(group, lostNanos)
+                        && !site.equals(world.sites.get(world.invariants.lastWriter(group))),
+                5 * GRACE_PERIOD)) {
+            throw new InvariantChecker.Violation(
+                    "liveness",
+                    "group " + group.name + " has not survived the loss of site " + site + "; "
+                            + world.explain(group.name));
         }
     }
 

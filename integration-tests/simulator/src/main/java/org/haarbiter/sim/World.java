@@ -142,11 +142,14 @@ final class World {
     private void addGroup(String number) {
         SimGroup group = new SimGroup("g" + number, config.kind(), config.policy(), config.members(), this);
         groups.add(group);
+        // The faults of a fleet rely on the same layout in every group.
+        SeededRandom layout = random.split("layout" + number);
+        boolean twoSites = config.groups() == 1 && config.kind().gtidBased() && layout.percent(50);
         for (int i = 1; i <= config.members(); i++) {
             String name = (char) ('a' + i - 1) + number;
             SeededRandom rng = random.split(name);
             SimServer server = new SimServer(name, i, config.members(), group, eventQueue, network, rng);
-            String site = "s" + (1 + (i - 1) % 3);
+            String site = "s" + (1 + (twoSites ? layout.nextInt(2) : (i - 1) % 3));
             sites.put(name, site);
             group.servers.add(server);
             group.agents.add(new SimAgent(server, site, this, rng.split("agent")));

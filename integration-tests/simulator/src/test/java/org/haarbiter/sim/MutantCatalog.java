@@ -55,6 +55,38 @@ final class MutantCatalog {
 
     static final List<Mutant> DEFAULTS = List.of(
             mutant(
+                    "an asynchronous replica counts towards the sealed quorum",
+                    master("rules/LosslessProof"),
+                    "return snapshot.inSyncSet(sealed).stream()",
+                    "return sealed.stream()",
+                    12_000),
+            mutant(
+                    "a replica sends acks although it is not in the sync set",
+                    master("rules/GoalPlanner"),
+                    "return member.ackRole() == AckRole.SYNC",
+                    "return member.ackRole() != AckRole.LEAVING",
+                    12_000),
+            mutant(
+                    "a replica leaves the sync set before the others have its writes",
+                    master("rules/SyncSetRule"),
+                    "return change(local, AckRole.LEAVING,",
+                    "return change(local, AckRole.ASYNC,",
+                    12_000),
+            mutant(
+                    SeedRange.UNATTENDED,
+                    "local replicas never stand in for a lost site",
+                    "liveness",
+                    master("rules/SyncSetRule"),
+                    "if (!ready.isEmpty() && unserved &&",
+                    "if (false &&"),
+            mutant(
+                    SeedRange.UNATTENDED,
+                    "a lost replica stays in the sync set",
+                    "liveness",
+                    master("rules/MembershipRules"),
+                    "Fire lost = checkLost(snapshot);",
+                    "Fire lost = null;"),
+            mutant(
                     SeedRange.LYING_AGENT,
                     "the masters believe a stamp without checking its signature",
                     LyingAgentSimulation.INVARIANT,
@@ -206,7 +238,7 @@ final class MutantCatalog {
                     LOST_WRITE,
                     master("rules/UnmanagedAcksRule"),
                     "if (count <= 0) {",
-                    "if (replicas.syncReplicas() <= group.replicas().size()) {"),
+                    "if (replicas.syncReplicas() <= group.syncSet().size()) {"),
             mutant(
                     ExtraFaults.EXTERNAL_REPLICAS,
                     "the lossless proof ignores an unmanaged sync replica that has disconnected",
@@ -434,8 +466,8 @@ final class MutantCatalog {
             mutant(
                     "the lossless proof requires one sealed replica too few",
                     master("state/Group"),
-                    "return replicas().size() - primaryTerm.requiredAcks() + 1;",
-                    "return Math.max(1, replicas().size() - primaryTerm.requiredAcks());",
+                    "return syncSet().size() - primaryTerm.requiredAcks() + 1;",
+                    "return Math.max(1, syncSet().size() - primaryTerm.requiredAcks());",
                     12_000),
             mutant(
                     "the candidate need not have reached the minimum position",
@@ -476,7 +508,7 @@ final class MutantCatalog {
             mutant(
                     "a dead replica is marked out of sync while no other replica has the writes that it acknowledged",
                     master("rules/MembershipRules"),
-                    "snapshot.barrierSince(exitedNanos)::isReachedBy,",
+                    "snapshot.barrierSince(stoppedNanos)::isReachedBy,",
                     "other -> true,",
                     12_000),
             mutant(
