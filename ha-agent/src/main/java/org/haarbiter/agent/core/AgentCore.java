@@ -697,7 +697,8 @@ public final class AgentCore {
                         server.data().empty(),
                         server.data().purged(),
                         server.data().lostMillis(),
-                        server.data().prior()),
+                        server.data().prior(),
+                        server.data().contents()),
                 identity.electable() && valid ? server.priority() : 0,
                 grantor.peerLeaseStatus(currentGoal, clock.nanos()),
                 new AgentStatus(

@@ -30,6 +30,7 @@ import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.ErrantTransactions;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.RebuildOptions;
+import org.haarbiter.common.join.JoinProgress;
 import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.common.model.HeartbeatResponse;
@@ -284,6 +285,11 @@ public final class AgentLoop implements AutoCloseable {
      */
     public @Nullable ServerHealth health() {
         return health;
+    }
+
+    /** How far the member is from being a replica. Thread-safe. */
+    JoinProgress joinProgress() {
+        return JoinProgressDescriber.describe(latestGoal, latestReport, health);
     }
 
     /** True if the lease currently allows writes in this epoch. Thread-safe. */

@@ -7,6 +7,7 @@ import java.net.UnknownHostException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
@@ -75,6 +76,8 @@ final class PreparationRunner implements AutoCloseable {
     // Confined to the executor's thread.
     private @Nullable PreparationTask completed;
     private @Nullable PreparationTask failedRestart;
+    private @Nullable PreparationTask begunAddition;
+    private @Nullable PreparationTask restartedAddition;
     private String lastError = "";
 
     /** The consumer makes a replica of a source reconnect. It is called on the runner's thread. */
@@ -137,7 +140,7 @@ final class PreparationRunner implements AutoCloseable {
         try {
             if (preparer != null) {
                 preparer.setOtherServers(goal.otherMembers().values());
-                if (!task.equals(completed)) {
+                if (!task.equals(completed) || task.action() == Action.PREPARE) {
                     execute(preparer, task, goal, report);
                     completed = task;
                 }
@@ -176,7 +179,7 @@ final class PreparationRunner implements AutoCloseable {
 
     private void execute(ServerPreparer preparer, PreparationTask task, Goal goal, MemberReport report)
             throws EngineException, IOException {
-        if (task.action() != Action.PLAN && lastError.isEmpty()) {
+        if (task.action() != Action.PLAN && !task.equals(completed) && lastError.isEmpty()) {
             LOG.info("starting {}", describe(task));
         }
         switch (task.action()) {
@@ -192,8 +195,41 @@ final class PreparationRunner implements AutoCloseable {
                 }
             }
             case CONFIGURE -> preparer.configure(task.purpose(), CHANGE_TIMEOUT);
-            case RESTART -> restart(preparer, task, goal.role(), report);
+            case RESTART -> {
+                if (task.instance().equals(report.instance()) || task.equals(failedRestart)) {
+                    restart(preparer, task, goal.role(), report);
+                }
+            }
+            case PREPARE -> prepare(preparer, task, goal.role(), report);
             case FINISH -> preparer.finishRelease();
+        }
+    }
+
+    /** Repeated until the member has joined, because a copy replaces the plugins that the server has installed. */
+    private void prepare(ServerPreparer preparer, PreparationTask task, TargetRole role, MemberReport report)
+            throws EngineException, IOException {
+        if (!task.equals(begunAddition)) {
+            preparer.beginAddition(PLAN_TIMEOUT);
+            begunAddition = task;
+        }
+        List<ServerChange> changes = new ArrayList<>(preparer.plan(Purpose.ADOPTION, PLAN_TIMEOUT));
+        boolean verifies = changes.removeIf(change -> change.stage() == ServerChange.VERIFICATION_STAGE);
+        int lastStage = changes.stream().mapToInt(ServerChange::stage).max().orElse(0);
+        if (lastStage > 0) {
+            preparer.applyOnline(Purpose.ADOPTION, lastStage, CHANGE_TIMEOUT);
+        }
+        if (changes.stream().anyMatch(change -> change.method() == Method.RESTART)) {
+            if (task.equals(restartedAddition)) {
+                throw new EngineException(
+                        "The server was restarted, but still lacks settings. Check that it reads the arbiter's configuration file last, and restart the agent.");
+            }
+            restart(preparer, task, role, report);
+            restartedAddition = task;
+        } else if (changes.stream().anyMatch(change -> change.method() == Method.CONFIG_FILE)) {
+            preparer.configure(Purpose.ADOPTION, CHANGE_TIMEOUT);
+        }
+        if (verifies) {
+            preparer.changeVerification(Purpose.ADOPTION, () -> {}, CHANGE_TIMEOUT);
         }
     }
 
@@ -203,9 +239,7 @@ final class PreparationRunner implements AutoCloseable {
             // Each attempt disconnects the server's clients, so only an operator starts another.
             throw new EngineException(lastError);
         }
-        if (!task.instance().equals(report.instance())) {
-            return;
-        }
+
         if (isPrimary(report)
                 || (role != TargetRole.OBSERVE && role != TargetRole.REPLICA && role != TargetRole.FENCED)) {
             throw new EngineException("the server is not restarted, because it is or may become the primary");

@@ -159,7 +159,8 @@ final class RunningAgent {
                 new CertificateMetrics(tls).register(registry);
             }
             new RejectionMetrics(() -> connectionLimits).register(registry);
-            StatusListener listener = open("metrics", metrics, StatusRoutes.metrics(registry));
+            StatusListener listener =
+                    open("metrics", metrics, StatusRoutes.metrics(registry, node.loop()::joinProgress));
             connectionLimits.add(listener.limits());
             LOG.info("metrics at http://{}:{}/metrics", metrics.host(), listener.port());
         }

@@ -6,8 +6,10 @@ import java.net.URI;
 import java.util.Map;
 import java.util.StringJoiner;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import org.haarbiter.common.http.HttpListener.Reply;
 import org.haarbiter.common.http.MetricsText;
+import org.haarbiter.common.join.JoinProgress;
 import org.jspecify.annotations.Nullable;
 
 /** The request handlers of the agent's status listeners. Thread-safe. */
@@ -36,8 +38,10 @@ final class StatusRoutes {
         return '"' + new String(JsonStringEncoder.getInstance().quoteAsString(text)) + '"';
     }
 
-    /** The Prometheus metrics handler, for any path. */
-    static Function<URI, Reply> metrics(CollectorRegistry registry) {
-        return uri -> new Reply(200, MetricsText.CONTENT_TYPE, MetricsText.of(registry));
+    /** The handler of the metrics port: Prometheus metrics for any path but {@link JoinProgress#PATH}. */
+    static Function<URI, Reply> metrics(CollectorRegistry registry, Supplier<JoinProgress> progress) {
+        return uri -> JoinProgress.PATH.equals(uri.getPath())
+                ? new Reply(200, "text/plain; charset=utf-8", progress.get().toText())
+                : new Reply(200, MetricsText.CONTENT_TYPE, MetricsText.of(registry));
     }
 }

@@ -1,5 +1,6 @@
 package org.haarbiter.agent.engine;
 
+import org.haarbiter.common.model.DataContents;
 import org.haarbiter.common.model.DataValidity;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.PriorPosition;
@@ -9,11 +10,22 @@ import org.haarbiter.common.model.PriorPosition;
  *
  * @param validity from the start of a {@link Engine#rebuild} until it succeeds, the positions do not describe the data
  */
-public record ObservedData(DataValidity validity, boolean empty, String purged, long lostMillis, PriorPosition prior) {
+public record ObservedData(
+        DataValidity validity,
+        boolean empty,
+        String purged,
+        long lostMillis,
+        PriorPosition prior,
+        DataContents contents) {
     /** Valid data about which nothing else is known. */
     public static final ObservedData VALID = new ObservedData(DataValidity.VALID, false, "", -1, PriorPosition.NONE);
 
+    /** For an engine that cannot tell whether its server holds application data. */
+    public ObservedData(DataValidity validity, boolean empty, String purged, long lostMillis, PriorPosition prior) {
+        this(validity, empty, purged, lostMillis, prior, DataContents.UNKNOWN);
+    }
+
     public ObservedData withValidity(DataValidity newValidity) {
-        return new ObservedData(newValidity, empty, purged, lostMillis, prior);
+        return new ObservedData(newValidity, empty, purged, lostMillis, prior, contents);
     }
 }

@@ -30,6 +30,9 @@ public interface ServerPreparer {
      */
     void applyOnline(Purpose purpose, int stage, Duration timeout) throws EngineException;
 
+    /** Called before the first change of a new member's server. Throws if it cannot become a replica of the other servers. */
+    default void beginAddition(Duration timeout) throws EngineException {}
+
     /** Tells the preparer the addresses of the group's other servers, before each task. */
     default void setOtherServers(Collection<HostPort> servers) {}
 

@@ -43,6 +43,7 @@ final class AgentJoin {
             "--admin-credentials-file",
             "--account-prefix",
             "--port-offset",
+            "--no-wait",
             "--dry-run");
 
     private static final int AGENT_PORT = 7401;
@@ -91,26 +92,46 @@ final class AgentJoin {
             rejectConflicts(layout, server);
             changes.note("Found " + setup.description() + " on port " + server.port() + ": " + server.unit() + ", user "
                     + server.user() + ", data in " + setup.dataDirectory() + ".");
-            boolean awaitsAcceptance = false;
-            if (Files.exists(layout.settings())) {
+            boolean joinedBefore = Files.exists(layout.settings());
+            boolean accepted = true;
+            if (joinedBefore) {
                 rejoin(client, layout, server);
             } else {
-                awaitsAcceptance = install(client, layout, process, setup, server)
+                accepted = !install(client, layout, process, setup, server)
                         .groupSecret()
                         .isEmpty();
             }
             changes.execute("systemctl", "daemon-reload");
             changes.execute("systemctl", "enable", "--now", layout.unit());
+            conclude(layout.group(), client.isGroupAdopted(), accepted, !joinedBefore && !options.has("--no-wait"));
+        }
+    }
+
+    private void conclude(String group, boolean adopted, boolean accepted, boolean waits) throws JoinException {
+        String acceptance = "The agent runs, and is ignored until an admin runs on a master: hactl member accept "
+                + group + " " + member + " --reason ...";
+        if (options.has("--dry-run")) {
+            changes.note("This was a dry run. Nothing was changed.");
+        } else if (!adopted) {
             changes.note(
-                    options.has("--dry-run")
-                            ? "This was a dry run. Nothing was changed."
-                            : awaitsAcceptance
-                                    ? "The agent runs, and is ignored until an admin runs on a master: hactl member accept "
-                                            + layout.group() + " " + member + " --reason ... Then run: hactl adopt "
-                                            + layout.group()
-                                    : "Joined the group " + layout.group()
-                                            + ". A new group is only observed. When all its members have joined, run"
-                                            + " on a master: hactl adopt " + layout.group());
+                    accepted
+                            ? "Joined the group " + group
+                                    + ". A new group is only observed. When all its members have joined, run on a master: hactl adopt "
+                                    + group
+                            : acceptance + " Then run: hactl adopt " + group);
+        } else {
+            changes.note(
+                    "The group " + group
+                            + " is adopted. An empty server gets its settings, with a restart if necessary, and a copy of its data.");
+            if (!accepted) {
+                changes.note(acceptance);
+            }
+            if (waits) {
+                changes.note("You can interrupt this command; the agent continues.");
+                JoinWatcher.watch(group, METRICS_PORT + portOffset, changes::note);
+            } else {
+                changes.note("'hactl check " + group + "' shows the progress.");
+            }
         }
     }
 

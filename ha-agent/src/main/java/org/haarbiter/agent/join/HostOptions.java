@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
 
 /** A parsed command line: operands, and options by their names, such as {@code --site}. */
 record HostOptions(List<String> operands, Map<String, String> values) {
-    private static final Set<String> FLAGS = Set.of("--dry-run", "--force");
+    private static final Set<String> FLAGS = Set.of("--dry-run", "--force", "--no-wait");
 
     /** Throws IllegalArgumentException for an unknown, repeated or incomplete option. */
     static HostOptions parse(List<String> arguments, List<String> known) {

@@ -18,8 +18,9 @@ public final class HostSetupMain {
             Usage: ha-agent join HOST:PORT --token TOKEN [OPTIONS]
                    ha-agent leave [GROUP] [OPTIONS]
             join finds the MySQL, MariaDB or Redis server on this host, obtains a certificate from the master at HOST:PORT,
-            creates the agent's accounts, and starts the agent. It does not restart the server. leave reverses it for a
-            group that is observed or released. Both need root, and can be repeated after a failure.
+            creates the agent's accounts, and starts the agent. In an adopted group, an empty server then gets the group's
+            settings, with a restart if necessary, and a copy of the data; no other server is restarted. leave reverses
+            join for a group that is observed or released. Both need root, and can be repeated after a failure.
 
             Options of join:
               --token TOKEN          From 'ha-master init' or 'hactl token create GROUP'. Default: $HA_JOIN_TOKEN.
@@ -32,6 +33,7 @@ public final class HostSetupMain {
               --server-config FILE   The server's configuration file. Default: the one that it reads last.
               --account-prefix NAME  Name the accounts NAME_agent and NAME_repl; the same in the whole group. Default: ha.
               --port-offset N        Add N to the agent's ports 7401, 7404, 9101 and 9201; the same in the whole group.
+              --no-wait              In an adopted group, do not wait until the server is a replica.
 
             Options of leave:
               --force                Leave although the server is adopted, such as after 'hactl member remove'.

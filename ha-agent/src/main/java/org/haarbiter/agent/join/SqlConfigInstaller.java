@@ -114,8 +114,9 @@ record SqlConfigInstaller(
     public boolean isInstalled() throws IOException, JoinException {
         for (Path file :
                 installedFiles(Files.readString(TrustedPaths.resolve(mainFile), StandardCharsets.ISO_8859_1))) {
-            // A release may keep the binary log enabled, which needs no agent.
-            if (!Files.readAllLines(file).stream().allMatch(line -> line.matches("(#|\\[|log_bin).*"))) {
+            // A release keeps these for a server whose own configuration does not fit its role. They need no agent.
+            if (!Files.readAllLines(file).stream()
+                    .allMatch(line -> line.matches("(#|\\[|log_bin).*|read_only=ON|gtid_mode=OFF_PERMISSIVE"))) {
                 return true;
             }
         }

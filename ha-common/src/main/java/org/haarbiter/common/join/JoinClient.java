@@ -85,6 +85,11 @@ public final class JoinClient {
         return scope.body().getGroup();
     }
 
+    /** True if the token's group is adopted. */
+    public boolean isGroupAdopted() {
+        return scope.body().getAdopted();
+    }
+
     /** The leader's settings as YAML; throws for a group's token. */
     public String masterSettings() throws JoinException {
         if (!scope.body().getGroup().isEmpty()) {

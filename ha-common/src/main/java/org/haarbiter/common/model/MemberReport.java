@@ -114,12 +114,13 @@ public record MemberReport(
      * @param unconfirmedStart true if this server process has neither caught up with a primary nor been promoted, so it
      *     may have started from a restored backup. The agent cannot detect that, because its own state may be part of
      *     the backup
-     * @param empty true if the server has no data
+     * @param empty true if a SQL server has no transactions, or a Redis server no keys
      * @param purged the history that the server can no longer send to a replica, in the engine's format; empty if none or
      *     unknown
      * @param lostMillis the longest span of writes that the server may have lost in its last restart, in ms; 0 for none, -1
      *     if unknown
      * @param prior the position before the server's last restart, until the server has replicated or accepted writes again
+     * @param contents whether the server holds application data
      */
     public record DataStatus(
             boolean historyComplete,
@@ -129,10 +130,11 @@ public record MemberReport(
             boolean empty,
             String purged,
             long lostMillis,
-            PriorPosition prior) {
+            PriorPosition prior,
+            DataContents contents) {
         /** Valid data with a complete history, about which nothing else is known. */
-        public static final DataStatus COMPLETE =
-                new DataStatus(true, DataValidity.VALID, "", false, false, "", -1, PriorPosition.NONE);
+        public static final DataStatus COMPLETE = new DataStatus(
+                true, DataValidity.VALID, "", false, false, "", -1, PriorPosition.NONE, DataContents.UNKNOWN);
     }
 
     public String group() {

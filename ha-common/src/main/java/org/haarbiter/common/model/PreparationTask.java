@@ -3,7 +3,7 @@ package org.haarbiter.common.model;
 import org.haarbiter.common.model.ServerChange.Purpose;
 
 /**
- * What an agent does to its server's settings during {@code hactl adopt} or {@code hactl release}. Part of a {@link Goal}, and
+ * What an agent does to its server's settings during an adoption, a release, or the addition of a member. Part of a {@link Goal}, and
  * answered by a {@link PreparationStatus}. Immutable.
  *
  * @param id the index of the log entry that assigned the task; 0 for a plan that an operator only wants to see
@@ -23,7 +23,9 @@ public record PreparationTask(long id, Purpose purpose, Action action, int stage
         /** Restarts a server that is not the primary. */
         RESTART,
         /** Deletes the stored original values, at the end of a release. */
-        FINISH
+        FINISH,
+        /** Makes all changes on the fenced server of a new member, whenever any are pending. It needs no order with other members. */
+        PREPARE
     }
 
     /** A task that only asks for the pending changes. */

@@ -13,6 +13,7 @@ import org.haarbiter.common.model.CheckResults;
 import org.haarbiter.common.model.ClusterNode;
 import org.haarbiter.common.model.ConfigSnapshot;
 import org.haarbiter.common.model.ConnectivityFailure;
+import org.haarbiter.common.model.DataContents;
 import org.haarbiter.common.model.DataValidity;
 import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.Goal;
@@ -213,7 +214,10 @@ public final class MessageDecoder {
                         new PriorPosition(
                                 position("report.prior_position", kind, message.getPriorPosition()),
                                 nonNegative("report.prior_slack", message.getPriorSlack()),
-                                message.getPriorRolledBack())),
+                                message.getPriorRolledBack()),
+                        message.getDataContents().isEmpty()
+                                ? DataContents.UNKNOWN
+                                : constant("report.data_contents", DataContents.values(), message.getDataContents())),
                 (int) nonNegative("report.priority", message.getPriority()),
                 peerLeaseStatus(message.getPeerLeaseStatus()),
                 agentStatus(message.getAgentStatus()),

@@ -6,6 +6,7 @@ import org.haarbiter.common.model.AgentStatus;
 import org.haarbiter.common.model.CheckResults;
 import org.haarbiter.common.model.ClusterNode;
 import org.haarbiter.common.model.ConfigSnapshot;
+import org.haarbiter.common.model.DataContents;
 import org.haarbiter.common.model.DataValidity;
 import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.Goal;
@@ -252,6 +253,10 @@ public final class MessageEncoder {
                 .setAgentStatus(encode(report.agentStatus()))
                 .setUnconfirmedStart(report.data().unconfirmedStart())
                 .setEmpty(report.data().empty())
+                .setDataContents(
+                        report.data().contents() == DataContents.UNKNOWN
+                                ? ""
+                                : report.data().contents().name())
                 .setPurged(report.data().purged())
                 .setLostMillisPlusOne(report.data().lostMillis() + 1)
                 .setPriorPosition(report.data().prior().position())

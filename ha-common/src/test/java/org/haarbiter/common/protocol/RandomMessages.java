@@ -10,6 +10,7 @@ import org.haarbiter.common.model.CheckResults;
 import org.haarbiter.common.model.ClusterNode;
 import org.haarbiter.common.model.ConfigSnapshot;
 import org.haarbiter.common.model.ConnectivityFailure;
+import org.haarbiter.common.model.DataContents;
 import org.haarbiter.common.model.DataValidity;
 import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.Goal;
@@ -102,7 +103,8 @@ public final class RandomMessages {
                         random.nextBoolean(),
                         position(kind),
                         count() - 1,
-                        new PriorPosition(position(kind), count(), random.nextBoolean())),
+                        new PriorPosition(position(kind), count(), random.nextBoolean()),
+                        pick(DataContents.values())),
                 random.nextInt(200),
                 new PeerLeaseStatus(orNull(hostPort()), names(), count(), random.nextBoolean(), count() - 1),
                 new AgentStatus(stamp(), count(), count(), text(200), random.nextBoolean()),

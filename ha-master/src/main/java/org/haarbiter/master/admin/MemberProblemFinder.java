@@ -16,6 +16,7 @@ import org.haarbiter.common.model.position.Position;
 import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.rules.AdditionRules;
 import org.haarbiter.master.core.rules.AdoptionCheck;
 import org.haarbiter.master.core.rules.LogRecovery;
 import org.haarbiter.master.core.rules.RebuildRules;
@@ -79,6 +80,11 @@ final class MemberProblemFinder {
         }
         boolean onlyObserved = AdoptionCheck.isObserved(snapshot);
         return Views.worstFirst(found.stream()
+                // The agent of a new member changes these settings itself.
+                .filter(problem -> recorded == null
+                        || lastReport == null
+                        || AdditionRules.isPrepared(recorded, lastReport)
+                        || !AdoptionCheck.FIXED_BY_ADOPTION.contains(problem.code()))
                 .map(problem -> onlyObserved ? forObservedGroup(problem, lastReport) : problem)
                 .map(problem -> problem.withSubject(member))
                 .toList());
@@ -275,6 +281,11 @@ final class MemberProblemFinder {
             findShardReplicaProblems(group, lastReport, found);
             return;
         }
+        Problem newServer = group.isOutOfService(report.member()) ? null : newServerProblem(group, lastReport);
+        if (newServer != null) {
+            found.add(newServer);
+            return;
+        }
         if (report.writable() && !role.equals("primary")) {
             found.add(Problem.critical(
                     ProblemCode.SPLIT_BRAIN,
@@ -324,6 +335,49 @@ final class MemberProblemFinder {
                 found.add(outOfSync);
             }
         }
+    }
+
+    /** The state of a server that has never been a replica; null for any other, and for one that only has to join. */
+    private @Nullable Problem newServerProblem(Group adoptedGroup, ReceivedReport lastReport) {
+        String member = lastReport.report().member();
+        Member recorded = adoptedGroup.members().get(member);
+        ReceivedReport primary = reports.get(adoptedGroup.primary());
+        if (primary != null && AdditionRules.hasForeignData(adoptedGroup, lastReport, primary)) {
+            return Remedy.run(
+                            lastReport.report().writable()
+                                    ? "To erase that data once the server is read-only"
+                                    : "To erase that data",
+                            "rebuild " + name + " " + member)
+                    .problem(
+                            ProblemCode.REBUILD_REQUIRED,
+                            Severity.WARNING,
+                            "The server has data that is not known to be the group's, so it does not become a replica.");
+        }
+        if (recorded == null) {
+            return primary != null && AdditionRules.isEmptyServer(adoptedGroup, lastReport, primary)
+                    ? Problem.info(
+                            ProblemCode.MEMBER_BEING_ADDED,
+                            "The server is empty, and is about to be added.",
+                            "If this persists, see the rule MEMBER_ADDED in 'hactl why " + name + "'.")
+                    : null;
+        }
+        if (recorded.addition() == null) {
+            return null;
+        }
+        String error = AdditionRules.preparationError(recorded, lastReport);
+        if (!error.isEmpty()) {
+            return Problem.warning(
+                    ProblemCode.MEMBER_BEING_ADDED,
+                    Problem.withPeriod("The new member cannot get the group's settings: " + error),
+                    "Fix the cause. The agent retries.");
+        }
+        return Problem.info(
+                ProblemCode.MEMBER_BEING_ADDED,
+                Problem.withPeriod("The member is new, and "
+                        + (recorded.donor() == null
+                                ? AdditionRules.describeWait(recorded, lastReport)
+                                : "is being copied from " + recorded.donor())),
+                "");
     }
 
     /** The agents do not repair a Redis Cluster node, so the remedies differ from those for other replicas. */
@@ -500,6 +554,13 @@ final class MemberProblemFinder {
                     "The member's position cannot be compared with that of " + primary + ".",
                     "Correct 'group' or 'engine' in its agent's settings.");
         }
+        if (lastReport.isWiped(adoptedGroup)) {
+            return rebuildRemedy("To rebuild the member", report.member())
+                    .problem(
+                            ProblemCode.REBUILD_REQUIRED,
+                            Severity.WARNING,
+                            "The member has lost all its data, and stays fenced.");
+        }
         if (extra.isEmpty()) {
             Remedy remedy = observed.pause() != null
                     ? Remedy.run("No member rejoins during a pause. To end it", "resume " + observed.pauseScope())
@@ -548,7 +609,7 @@ final class MemberProblemFinder {
             return manual;
         }
         String operatorReason = RebuildRules.operatorReason(snapshot, recorded);
-        if (!RebuildRules.isEnabled(group)) {
+        if (!RebuildRules.isEnabled(group, recorded)) {
             String hint = " To have such members rebuilt automatically, run 'hactl group set " + name
                     + " --rebuild automatic --reason ...'.";
             return operatorReason != null || recorded.donor() != null

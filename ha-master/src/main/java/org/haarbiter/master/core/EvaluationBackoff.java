@@ -174,6 +174,7 @@ final class EvaluationBackoff {
                         .hasDeadlineBy(
                                 snapshot.timestampMillis() + snapshot.settings().heartbeatTimeoutMillis())
                 && snapshot.state().runningTransition(group.name()) == null
+                && group.members().values().stream().allMatch(member -> member.addition() == null)
                 && !EvacuationRules.isMoveDesired(snapshot);
     }
 }

@@ -148,6 +148,7 @@ public final class EnrollmentService {
     JoinResponse.Builder describe(Token token) {
         return JoinResponse.newBuilder()
                 .setGroup(token.group())
+                .setAdopted(loop.state().group(token.group()) != null)
                 .setSettings(token.group().isEmpty() ? settings : "");
     }
 

@@ -280,6 +280,8 @@ class StateCodecTest {
                         "away before",
                         details,
                         6),
+                new MemberEntries.MemberAdded(
+                        "g", 1, member("new", 9, MembershipStatus.OUT_OF_SYNC), true, "me", "one more", 6),
                 new FleetEntries.Paused("g", "me", "work", 7, 0),
                 new FleetEntries.Resumed("g", "me", "done", 8),
                 new ReportEntries.ReportDelivered("daily", "mail", 20_000, 8),

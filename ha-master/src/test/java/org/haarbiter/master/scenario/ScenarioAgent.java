@@ -10,6 +10,7 @@ import org.haarbiter.common.model.CheckResults;
 import org.haarbiter.common.model.ClusterNode;
 import org.haarbiter.common.model.ConfigSnapshot;
 import org.haarbiter.common.model.ConnectivityFailure;
+import org.haarbiter.common.model.DataContents;
 import org.haarbiter.common.model.DataValidity;
 import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.Goal;
@@ -42,7 +43,7 @@ import org.jspecify.annotations.Nullable;
 final class ScenarioAgent {
     /** The settings that a scenario may use. */
     static final String SETTINGS =
-            "state, detail, restart, session, connected, max-loss, unconfirmed, prior, slack, rolled-back, empty,"
+            "state, detail, restart, session, connected, max-loss, unconfirmed, prior, slack, rolled-back, empty, contents,"
                     + " accepts-reads, site, version, uncloned, maxmemory, over-maxmemory, engine, address, writable, source,"
                     + " probed, receiving, applying, source-last-seen, primary-unreachable-epoch, requested-lease, lag, received, applied, sealed-epoch, fenced-epoch,"
                     + " accepted-epoch, writable-epoch, sync-replicas, connections, required-acks, commit-wait, waiting, cancelled, problem-code,"
@@ -68,6 +69,7 @@ final class ScenarioAgent {
     private boolean connected = true;
     private long lostMillis = -1;
     private boolean empty;
+    private DataContents contents = DataContents.UNKNOWN;
     private boolean unconfirmedStart;
     private PriorPosition prior = PriorPosition.NONE;
     private boolean rejectsReads;
@@ -254,6 +256,7 @@ final class ScenarioAgent {
             case "rolled-back" ->
                 prior = new PriorPosition(prior.position(), prior.slack(), line.yesOrNo(value, setting));
             case "empty" -> empty = line.yesOrNo(value, setting);
+            case "contents" -> contents = line.oneOf(DataContents.class, value, setting);
             case "accepts-reads" -> rejectsReads = !line.yesOrNo(value, setting);
             case "redis-cluster" -> redisCluster = value;
             case "site" -> site = value;
@@ -343,6 +346,7 @@ final class ScenarioAgent {
                 setConnectivityFailures(value, ConnectivityFailure.rejected("the account can't log in there"));
             case "changes" ->
                 changes = Stream.of(value.split(",", -1))
+                        .filter(change -> !change.equals("none"))
                         .map(change -> change.matches("[0-9]+")
                                 ? new ServerChange(
                                         "online_" + change, "OFF", "ON", Method.ONLINE, Integer.parseInt(change), "")
@@ -376,6 +380,7 @@ final class ScenarioAgent {
                                             : change.stage() > task.stage());
                         case CONFIGURE -> change.method() != Method.CONFIG_FILE;
                         case RESTART -> change.method() != Method.RESTART;
+                        case PREPARE -> false;
                         case PLAN, FINISH -> true;
                     })
                     .toList();
@@ -535,7 +540,8 @@ final class ScenarioAgent {
                                 empty,
                                 GtidShorthand.expand(purged),
                                 lostMillis,
-                                prior),
+                                prior,
+                                contents),
                         priority,
                         peerLeaseStatus(),
                         new AgentStatus(

@@ -11,6 +11,7 @@ import org.haarbiter.agent.engine.ObservedData;
 import org.haarbiter.agent.engine.disk.DiskCanary;
 import org.haarbiter.agent.engine.disk.SecondaryDiskMonitor;
 import org.haarbiter.agent.engine.mysql.checks.ConfigChecker;
+import org.haarbiter.agent.engine.mysql.checks.DatabaseScanner;
 import org.haarbiter.agent.engine.mysql.checks.ProblemCollector;
 import org.haarbiter.agent.engine.mysql.checks.SourceChecker;
 import org.haarbiter.agent.engine.mysql.client.CommandRunner;
@@ -73,6 +74,7 @@ final class SqlObserver implements AutoCloseable {
     private final ReconnectingMysqlConnection statusConnection;
     private final ReplicaConnectionReader replicaReader;
     private final LagEstimator lagEstimator = new LagEstimator();
+    private final DatabaseScanner databases;
 
     /** The newest replication state, which commands use too; null until this process has reported one. */
     private volatile @Nullable ReplicaStatus lastStatus;
@@ -111,6 +113,7 @@ final class SqlObserver implements AutoCloseable {
         this.diskMonitor = diskMonitor;
         this.statusConnection = new ReconnectingMysqlConnection(settings);
         this.replicaReader = new ReplicaConnectionReader(local.dialect());
+        this.databases = new DatabaseScanner(settings.dataDirectory());
         this.canary =
                 new DiskCanary(settings.dataDirectory(), settings.timeouts().diskTimeoutMillis(), local::isAdopted);
         canary.start();
@@ -247,6 +250,7 @@ final class SqlObserver implements AutoCloseable {
         }
         long nowNanos = System.nanoTime();
         boolean hasSource = status != null && status.source() != null;
+        databases.update(server.instance(), !hasSource && !local.isAdopted(), nowNanos);
         Observation observation = observation(
                         state,
                         detail,
@@ -332,7 +336,8 @@ final class SqlObserver implements AutoCloseable {
                                 && (status == null || status.received().isEmpty()),
                         probe.purged(),
                         queries.lostMillis(),
-                        PriorPosition.NONE),
+                        PriorPosition.NONE,
+                        databases.contents()),
                 Observation.DEFAULT_PRIORITY,
                 null,
                 SourceErrorTracker.withPurgeBlocker(checks, status),

@@ -11,6 +11,7 @@ import org.haarbiter.agent.engine.probe.RejectedConnections;
 import org.haarbiter.agent.process.ExitHandler;
 import org.haarbiter.common.model.AckStatus;
 import org.haarbiter.common.model.CheckResults;
+import org.haarbiter.common.model.DataContents;
 import org.haarbiter.common.model.DataValidity;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
@@ -239,10 +240,12 @@ final class RedisProbe extends RedisServerProbe {
                 problems,
                 new ObservedData(
                         DataValidity.VALID,
-                        info.memory().keys() == 0 && !info.loading() && !info.syncing(),
+                        isEmpty(info),
                         "",
                         lossEstimator.update(server.instance(), info, config, System.nanoTime()),
-                        lossEstimator.prior(server.instance())), // Priority 0 means never promote, and is kept.
+                        lossEstimator.prior(server.instance()),
+                        isEmpty(info) ? DataContents.NONE : DataContents.SOME),
+                // Priority 0 means never promote, and is kept.
                 info.role().priority() > 0 && (snapshotFailing || housekeeper.promoteLast() || failedCommands > 0)
                         ? Observation.LAST_PRIORITY
                         : info.role().priority(),
@@ -342,5 +345,9 @@ final class RedisProbe extends RedisServerProbe {
                     adopted ? "" : "If it does not finish, run FAILOVER ABORT on this server."));
         }
         return problems;
+    }
+
+    private static boolean isEmpty(ServerInfo info) {
+        return info.memory().keys() == 0 && !info.loading() && !info.syncing();
     }
 }

@@ -7,6 +7,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.model.ConfigSnapshot;
+import org.haarbiter.common.model.DataContents;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ServerState;
@@ -59,8 +60,7 @@ final class MemberCommands {
                 new MemberEntries.MemberAccepted(
                         group.name(), name, address, command.actor(), command.reason(), snapshot.timestampMillis()),
                 name + " at " + address
-                        + " is accepted, and joins once it is verified to have no errant transactions. Then run 'hactl adopt "
-                        + group.name() + "' to prepare its server");
+                        + " is accepted. An empty server gets the group's settings and a copy of the data; 'hactl status' shows the progress");
     }
 
     /**
@@ -345,6 +345,20 @@ final class MemberCommands {
         if (myisamTables != null) {
             return CommandOutcome.rejected("a clone of " + donor + " would omit the rows of MyISAM tables: "
                     + myisamTables + " (first, on " + group.primary() + ": ALTER TABLE ... ENGINE=InnoDB)");
+        }
+        if (command.donor() == null
+                && (member.addition() != null
+                        || (newMember != null && lastReport.report().data().contents() != DataContents.UNKNOWN))) {
+            return CommandOutcome.accepted(
+                    new MemberEntries.MemberAdded(
+                            group.name(),
+                            group.epoch(),
+                            member,
+                            true,
+                            command.actor(),
+                            command.reason(),
+                            snapshot.timestampMillis()),
+                    command.member() + " will get the group's settings, and then a copy of the data");
         }
         return CommandOutcome.accepted(
                 new MemberEntries.RebuildStarted(

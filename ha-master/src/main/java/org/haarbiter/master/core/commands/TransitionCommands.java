@@ -18,6 +18,7 @@ import org.haarbiter.master.core.rules.TransitionEffects;
 import org.haarbiter.master.core.rules.TransitionMembers;
 import org.haarbiter.master.core.rules.Verdict;
 import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.Transition;
 import org.haarbiter.master.core.state.TransitionEntries;
 import org.jspecify.annotations.Nullable;
@@ -149,6 +150,12 @@ public final class TransitionCommands {
         }
         if (members.names().isEmpty()) {
             return "no agent of the group reports";
+        }
+        for (Member member : group == null ? List.<Member>of() : group.members().values()) {
+            if (member.addition() != null) {
+                return member.name()
+                        + " is still being added (wait for it, or stop its agent and run 'hactl member remove')";
+            }
         }
         String down = members.notRunning();
         if (down != null) {

@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.stream.Stream;
 import org.haarbiter.common.model.ClusterNode;
+import org.haarbiter.common.model.DataContents;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ShardStatus;
@@ -362,9 +363,24 @@ public record ReceivedReport(
         if (missesPurgedFrom(source)) {
             return "is missing transactions that " + source.report.member() + " has purged";
         }
+        if (isWiped(group)) {
+            return "is empty, and replication may not restore all data";
+        }
         return lostOwnWrites(source, group) == null
                 ? null
                 : "is missing transactions that it wrote itself, which replication skips";
+    }
+
+    /**
+     * True if a SQL member of a group with data has lost all of it, as with a new disk. The binary logs of its source may not begin where the
+     * data does, even if none was purged.
+     */
+    public boolean isWiped(Group group) {
+        return group.protocol().gtidBased()
+                && report.data().contents() == DataContents.NONE
+                && report.source() == null
+                && received.isEmpty()
+                && !group.minPosition().isEmpty();
     }
 
     /** True if the member was fenced or drained at this epoch, and is not writable. */

@@ -7,6 +7,7 @@ import java.util.Objects;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import org.haarbiter.common.model.DataContents;
 import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MemberReport;
@@ -26,6 +27,7 @@ import org.haarbiter.master.core.observed.QuorumLossPolicy;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.observed.RuleSettings;
 import org.haarbiter.master.core.state.AckRole;
+import org.haarbiter.master.core.state.Addition;
 import org.haarbiter.master.core.state.AutoRebuild;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Durability;
@@ -126,6 +128,7 @@ public final class GoalPlanner {
                     && !member.name().equals(lastReport.report().member())
                     && !group.protocol().streamed()
                     && !group.isOutOfService(member.name())
+                    && member.addition() == null
                     && other.report().state() == ServerState.RUNNING
                     && other.data().isValid()
                     // Replicas still use the old address of a primary, so its failure must be detected.
@@ -175,7 +178,7 @@ public final class GoalPlanner {
             }
             return replicatesFromOldPrimary
                     ? fencedGoal(term, group, "it replicates from a member other than the primary")
-                    : observeGoal(term, group.epoch(), "the member is not part of the group yet");
+                    : observeGoal(term, group.epoch(), describeNewServer(group, lastReport, reports));
         }
         if (member.name().equals(group.primary())) {
             return primaryGoal(group, lastReport, reports, history, term, settings);
@@ -204,7 +207,10 @@ public final class GoalPlanner {
             return fencedGoal(term, group, fenceOverride.describe());
         }
         if (member.status() == MembershipStatus.OUT_OF_SYNC) {
-            return fencedGoal(term, group, OUT_OF_SYNC_REASON);
+            return fencedGoal(
+                    term,
+                    group,
+                    member.addition() == null ? OUT_OF_SYNC_REASON : describeNewServer(group, lastReport, reports));
         }
         Phase.CatchUp catchUp = group.phase() instanceof Phase.Sealing sealing ? sealing.catchUp() : null;
         Member catchUpSource =
@@ -226,6 +232,9 @@ public final class GoalPlanner {
             String served = catchUp != null && catchUp.donor().equals(member.name()) ? catchUp.position() : "";
             return new Goal(term, group.epoch(), new RoleGoal.Sealed(served), "a switch is in progress");
         }
+        if (lastReport.isWiped(group)) {
+            return fencedGoal(term, group, "it is empty, and needs a rebuild");
+        }
         if (!sendsAcks(group, member, lastReport, primary) && lastReport.needsAcksToRefetch(primary, group)) {
             return new Goal(
                     term,
@@ -239,6 +248,19 @@ public final class GoalPlanner {
                 replica(group, member, lastReport, primary),
                 "replica of " + source(group, member).name());
         return withPositions(goal, group, lastReport, reports);
+    }
+
+    /** The reason in the goal of a server that has never been a replica. {@code ha-agent join} shows it. */
+    private static String describeNewServer(
+            Group group, ReceivedReport lastReport, Map<String, ReceivedReport> reports) {
+        ReceivedReport primary = reports.get(group.primary());
+        Member member = group.members().get(lastReport.report().member());
+        if (primary != null && AdditionRules.hasForeignData(group, lastReport, primary)) {
+            return "it has data of its own, which only 'hactl rebuild' replaces";
+        }
+        return member == null
+                ? "the member is not part of the group yet"
+                : AdditionRules.describeWait(member, lastReport);
     }
 
     private static RoleGoal replica(
@@ -316,10 +338,32 @@ public final class GoalPlanner {
      * them. A rebuilt server's logs start after the fork, and its agent needs the full position to see that the rebuild is complete.
      */
     private static String rebuildPosition(Group group, ReceivedReport lastReport, ReceivedReport primary) {
+        if (hasNothingToSave(group, lastReport)) {
+            return primary.received().union(lastReport.received()).toString();
+        }
         Position fork = group.reusedBeyond(lastReport.report().member());
         return fork != null && lastReport.report().protocol() == group.protocol() && fork.covers(lastReport.purged())
                 ? fork.intersect(primary.received()).toString()
                 : primary.report().received();
+    }
+
+    /**
+     * True for a new SQL member that is empty, or has an earlier copy with commits that a lossless failover has discarded. Its binary log lacks
+     * those, so it could not export them.
+     */
+    private static boolean hasNothingToSave(Group group, ReceivedReport lastReport) {
+        Member member = group.member(lastReport.report().member());
+        Addition addition = member.addition();
+        return addition != null
+                && group.protocol().gtidBased()
+                && lastReport.report().protocol() == group.protocol()
+                && (lastReport.report().data().contents() == DataContents.NONE
+                        || (!addition.confirmed()
+                                && member.autoRebuild() != null
+                                && group.history()
+                                        .writerHistory()
+                                        .divergenceOf(member.name())
+                                        .proved()));
     }
 
     /**

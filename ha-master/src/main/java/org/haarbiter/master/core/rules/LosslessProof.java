@@ -55,7 +55,10 @@ final class LosslessProof {
         }
         for (Member member : group.members().values()) {
             ReceivedReport lastReport = snapshot.reportOf(member.name());
-            if (lastReport == null || member.status() != MembershipStatus.OUT_OF_SYNC || member.donor() != null) {
+            if (lastReport == null
+                    || member.status() != MembershipStatus.OUT_OF_SYNC
+                    || member.donor() != null
+                    || member.addition() != null) {
                 continue;
             }
             Position writes = group.acknowledgedPart(lastReport.received());
@@ -143,6 +146,7 @@ final class LosslessProof {
             if (lastReport == null
                     || member.name().equals(group.primary())
                     || member.status() == MembershipStatus.IN_SYNC
+                    || member.addition() != null
                     || !lastReport.data().isValid()
                     || lastReport.hasReusedGtids(group)
                     || !lastReport.isFenced(group.epoch())
@@ -183,7 +187,7 @@ final class LosslessProof {
         }
         List<ReceivedReport> all = new ArrayList<>();
         for (Member member : group.members().values()) {
-            if (isDiscarded(snapshot, member)) {
+            if (member.addition() != null || isDiscarded(snapshot, member)) {
                 continue;
             }
             ReceivedReport lastReport = snapshot.sealedReport(member.name());

@@ -334,6 +334,11 @@ final class MembershipRules {
                 waitReason = report.member() + " is waiting to be rebuilt";
                 continue;
             }
+            String obstacle = AdditionRules.joinObstacle(group, lastReport, primary);
+            if (obstacle != null) {
+                waitReason = obstacle;
+                continue;
+            }
             // A new member has had no goal, and replicates from the primary or has no source.
             boolean newMember = loggedMember == null
                     && !group.history().membership().removed().contains(report.member())
@@ -453,9 +458,7 @@ final class MembershipRules {
         if (!group.protocol().resyncsAutomatically() || primary == null) {
             return new Skip("automatic resync does not apply");
         }
-        if (group.policy().rebuild() == RebuildPolicy.MANUAL) {
-            return new Skip("the rebuild policy is manual");
-        }
+        boolean manual = group.policy().rebuild() == RebuildPolicy.MANUAL;
         List<Member> donors = GoalPlanner.donors(group, snapshot.reports());
         for (Member member : group.members().values()) {
             ReceivedReport lastReport = snapshot.reportOf(member.name());
@@ -467,9 +470,14 @@ final class MembershipRules {
                     && snapshot.isInState(ServerState.RUNNING, member.name())
                     && lastReport.report().fencedEpoch() == group.epoch()
                     && lastReport.report().sealedEpoch() == group.epoch()
-                    && !primary.received().covers(lastReport.received())
+                    && (member.addition() == null
+                            ? !manual && !primary.received().covers(lastReport.received())
+                            : AdditionRules.isPrepared(member, lastReport)
+                                    && !AdditionRules.hasForeignData(group, lastReport, primary))
                     && !donors.isEmpty()) {
-                String reason = errantTransactions(lastReport.errantRelativeTo(primary), lastReport, primary);
+                String reason = member.addition() == null
+                        ? errantTransactions(lastReport.errantRelativeTo(primary), lastReport, primary)
+                        : "it is new";
                 return new Fire(
                         new RebuildStarted(
                                 group.name(),
@@ -485,7 +493,10 @@ final class MembershipRules {
                         member.name() + " needs a full resync: " + reason);
             }
         }
-        return new Skip("no member has transactions that " + group.primary() + " is missing");
+        return new Skip(
+                manual
+                        ? "the rebuild policy is manual"
+                        : "no member has transactions that " + group.primary() + " is missing");
     }
 
     static String errantTransactions(Position errant, ReceivedReport holder, ReceivedReport other) {

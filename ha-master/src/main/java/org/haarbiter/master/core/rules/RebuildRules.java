@@ -66,7 +66,7 @@ public final class RebuildRules {
     /** The verdict if the fleet had a slot for this group. */
     private static Verdict checkGroup(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
-        if (!isEnabled(group)) {
+        if (!appliesTo(group)) {
             return new Skip(
                     group.protocol().gtidBased()
                             ? "the rebuild policy is manual"
@@ -78,7 +78,9 @@ public final class RebuildRules {
                 reasons.add(member.name() + " is being rebuilt");
                 continue;
             }
-            String cause = member.status() == MembershipStatus.OUT_OF_SYNC ? cause(snapshot, member) : null;
+            String cause = member.status() == MembershipStatus.OUT_OF_SYNC && isEnabled(group, member)
+                    ? cause(snapshot, member)
+                    : null;
             if (cause == null) {
                 continue;
             }
@@ -106,10 +108,19 @@ public final class RebuildRules {
         return new Skip(reasons.isEmpty() ? "no out-of-sync member needs a rebuild" : String.join("; ", reasons));
     }
 
-    /** True if these rules rebuild the group's members. */
-    public static boolean isEnabled(Group group) {
-        return group.policy().rebuild() == RebuildPolicy.AUTOMATIC
-                && group.protocol().gtidBased();
+    /** True if these rules may rebuild the member. A new one is copied whatever the group's policy is. */
+    public static boolean isEnabled(Group group, Member member) {
+        return group.protocol().gtidBased()
+                && (group.policy().rebuild() == RebuildPolicy.AUTOMATIC || member.addition() != null);
+    }
+
+    private static boolean appliesTo(Group group) {
+        for (Member member : group.members().values()) {
+            if (isEnabled(group, member)) {
+                return true;
+            }
+        }
+        return false;
     }
 
     /** Why an out-of-sync member cannot rejoin without a rebuild; null if it can, or if that is unknown. */
@@ -121,6 +132,9 @@ public final class RebuildRules {
         }
         if (!lastReport.data().isValid()) {
             return "the data of " + member.name() + " is incomplete";
+        }
+        if (AdditionRules.needsCopy(member, lastReport, primary)) {
+            return member.name() + " is new";
         }
         Position errant = lastReport.errantRelativeTo(primary, snapshot.adopted());
         if (!errant.isEmpty()) {
@@ -152,6 +166,12 @@ public final class RebuildRules {
         if (validity == DataValidity.REBUILD_INTERRUPTED) {
             // An earlier rebuild has saved its errant transactions and erased its data. A new adoption has no record of
             // that.
+            return null;
+        }
+        if (AdditionRules.hasForeignData(group, lastReport, primary)) {
+            return "it has data of its own";
+        }
+        if (AdditionRules.needsCopy(member, lastReport, primary)) {
             return null;
         }
         if (lastReport.hasCancelledCommitsMissingFrom(primary)) {
@@ -193,7 +213,7 @@ public final class RebuildRules {
     /** The operator's decision that forbids an automatic rebuild of this member; null if there is none. */
     private static @Nullable String suspension(GroupSnapshot snapshot, Member member) {
         Group group = snapshot.adopted();
-        if (!isEnabled(group)) {
+        if (!isEnabled(group, member)) {
             return "the rebuild policy is manual";
         } else if (snapshot.pause() != null) {
             return "the group is paused";
@@ -232,6 +252,9 @@ public final class RebuildRules {
         MemberReport report = lastReport.report();
         if (lastReport.data().isTransferring()) {
             return "its agent is still running an earlier attempt";
+        }
+        if (lastReport.data().isValid() && !AdditionRules.isPrepared(member, lastReport)) {
+            return "it does not have the group's settings yet";
         }
         boolean isFinal = switch (lastReport.data().validity()) {
             case VALID -> lastReport.isFenced(group.epoch()) && report.sealedEpoch() == group.epoch();
@@ -331,7 +354,7 @@ public final class RebuildRules {
                     + " automatic rebuild(s) are running, which is the concurrency limit";
         }
         for (Group other : snapshot.state().groups().values()) {
-            if (isEnabled(other) && other.replicas().size() < other.members().size() - 1) {
+            if (appliesTo(other) && other.replicas().size() < other.members().size() - 1) {
                 GroupSnapshot rival = snapshot.snapshotOf().apply(other.name());
                 if (LEAST_REDUNDANT_FIRST.compare(rival, snapshot) < 0
                         && checkGroup(rival) instanceof Fire

@@ -141,6 +141,10 @@ public enum Rule {
             "A replica that has exited, is a lost sync replica, cannot catch up by replication, or was fenced by an operator is marked out of sync once all other replicas have everything it may have acknowledged.",
             Scope.NOT_SHARDS,
             MembershipRules::checkOutOfSync),
+    MEMBER_ADDED(
+            "An empty server that is not a member is fenced, gets the group's settings, and is then copied from a donor, whatever the rebuild policy is.",
+            Scope.NOT_SHARDS,
+            AdditionRules::check),
     MEMBER_JOINS(
             "A fenced member joins as a replica, unless it missed a switch and has errant transactions. A flapping member waits up to 20 s each time.",
             snapshot -> snapshot.adopted().protocol().electsPrimary()

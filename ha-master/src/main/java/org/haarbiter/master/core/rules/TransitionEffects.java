@@ -1,6 +1,7 @@
 package org.haarbiter.master.core.rules;
 
 import java.util.Map;
+import org.haarbiter.common.model.DataValidity;
 import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.PreparationStatus;
@@ -12,9 +13,11 @@ import org.haarbiter.common.model.TargetRole;
 import org.haarbiter.master.core.observed.EpochReports;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.state.Addition;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.GroupTombstone;
+import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.Transition;
 import org.jspecify.annotations.Nullable;
@@ -73,7 +76,7 @@ public final class TransitionEffects {
     }
 
     /**
-     * Adds the effects of an adoption or a release to a member's goal.
+     * Adds the effects of an adoption, a release or the member's addition to its goal.
      *
      * @param preview the purpose whose plan an operator wants to see; null for none
      */
@@ -84,6 +87,15 @@ public final class TransitionEffects {
             Map<String, ReceivedReport> reports,
             @Nullable Purpose preview) {
         Transition transition = state.transitions().get(member.group());
+        Group group = state.group(member.group());
+        Member logged = group == null ? null : group.members().get(member.member());
+        Addition addition = logged == null ? null : logged.addition();
+        if (addition != null) {
+            // Only a fenced server is restarted, and none is changed during its copy.
+            return !member.writable() && member.data().validity() == DataValidity.VALID
+                    ? goal.withTask(addition.task())
+                    : goal;
+        }
         PreparationTask task = preview == null ? null : PreparationTask.plan(0, preview);
         if (transition == null) {
             return goal.withTask(task);
@@ -91,7 +103,6 @@ public final class TransitionEffects {
         if (transition.isRunning()) {
             task = transition.taskOf(member.member());
         }
-        Group group = state.group(member.group());
         if (group == null) {
             GroupTombstone tombstone = state.tombstones().get(member.group());
             return tombstone != null && (tombstone.released() != null || transition.purpose() == Purpose.RELEASE)

@@ -19,6 +19,7 @@ import org.jspecify.annotations.Nullable;
  * @param donor the member from which this one is rebuilt, until it replicates again; null if no rebuild is pending
  * @param autoRebuild null unless the leader has started a rebuild since the member was last in sync
  * @param ackRole whether the member acknowledges commits while it is an in-sync replica
+ * @param addition null unless the member was added after the adoption, and has not been a replica yet
  */
 public record Member(
         String name,
@@ -30,7 +31,8 @@ public record Member(
         MembershipStatus status,
         @Nullable String donor,
         @Nullable AutoRebuild autoRebuild,
-        AckRole ackRole) {
+        AckRole ackRole,
+        @Nullable Addition addition) {
 
     /** An agent must not be able to grow the replicated state without limit. */
     private static final int MAX_FORMER_IDS = 16;
@@ -48,7 +50,7 @@ public record Member(
             boolean electable,
             MembershipStatus status,
             @Nullable String donor) {
-        this(name, site, address, serverId, List.of(), electable, status, donor, null, AckRole.SYNC);
+        this(name, site, address, serverId, List.of(), electable, status, donor, null, AckRole.SYNC, null);
     }
 
     /** The member as its agent reports it. */
@@ -69,7 +71,8 @@ public record Member(
         List<String> former =
                 earlier.serverIds().stream().filter(id -> !id.equals(serverId)).toList();
         List<String> newest = former.subList(Math.max(0, former.size() - MAX_FORMER_IDS), former.size());
-        return new Member(name, site, address, serverId, newest, electable, status, donor, autoRebuild, ackRole);
+        return new Member(
+                name, site, address, serverId, newest, electable, status, donor, autoRebuild, ackRole, addition);
     }
 
     Member withStatus(MembershipStatus newStatus) {
@@ -83,18 +86,46 @@ public record Member(
                 newStatus,
                 newStatus == MembershipStatus.OUT_OF_SYNC ? donor : null,
                 newStatus == MembershipStatus.OUT_OF_SYNC ? autoRebuild : null,
-                ackRole);
+                ackRole,
+                newStatus == MembershipStatus.OUT_OF_SYNC ? addition : null);
     }
 
     /** This member with another role. */
     public Member withAckRole(AckRole role) {
-        return new Member(name, site, address, serverId, formerServerIds, electable, status, donor, autoRebuild, role);
+        return new Member(
+                name, site, address, serverId, formerServerIds, electable, status, donor, autoRebuild, role, addition);
     }
 
     /** This member at another address. */
     public Member withAddress(HostPort newAddress) {
         return new Member(
-                name, site, newAddress, serverId, formerServerIds, electable, status, donor, autoRebuild, ackRole);
+                name,
+                site,
+                newAddress,
+                serverId,
+                formerServerIds,
+                electable,
+                status,
+                donor,
+                autoRebuild,
+                ackRole,
+                addition);
+    }
+
+    /** This member as a new one, without a rebuild. */
+    Member withAddition(Addition newAddition) {
+        return new Member(
+                name,
+                site,
+                address,
+                serverId,
+                formerServerIds,
+                electable,
+                MembershipStatus.OUT_OF_SYNC,
+                null,
+                null,
+                ackRole,
+                newAddition);
     }
 
     /** True if an automatic rebuild of this member may be transferring data. */
@@ -113,11 +144,13 @@ public record Member(
                 status,
                 rebuild.stage() == AutoRebuild.Stage.ENDED ? null : rebuild.donor(),
                 rebuild,
-                ackRole);
+                ackRole,
+                addition);
     }
 
     /** This member with a rebuild that has no limits. It replaces an automatic one. */
     Member withDonor(String newDonor) {
-        return new Member(name, site, address, serverId, formerServerIds, electable, status, newDonor, null, ackRole);
+        return new Member(
+                name, site, address, serverId, formerServerIds, electable, status, newDonor, null, ackRole, addition);
     }
 }

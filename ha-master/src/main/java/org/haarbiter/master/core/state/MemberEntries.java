@@ -309,6 +309,36 @@ public final class MemberEntries {
     }
 
     /**
+     * A server becomes a member that is out of sync until its {@link Addition} is complete. An operator may repeat this to confirm it.
+     *
+     * @param confirmed see {@link Addition#confirmed}
+     */
+    @LogEntry.Kind("member-added")
+    public record MemberAdded(
+            String group,
+            long epoch,
+            Member member,
+            boolean confirmed,
+            String actor,
+            String reason,
+            long timestampMillis)
+            implements AtEpoch {
+        @Override
+        public @Nullable GroupChange change(Group current, ClusterState state, long index) {
+            Member known = current.members().get(member.name());
+            if (!current.phase().isSteady()
+                    || (known != null && (known.addition() == null || known.holdsRebuildSlot()))) {
+                return null;
+            }
+            Group next =
+                    current.withMember((known == null ? member : known).withAddition(new Addition(index, confirmed)));
+            String message =
+                    member.name() + " at " + member.address() + " gets the group's settings and data: " + reason;
+            return GroupChange.of(next, message, "member", member.name()).by(actor);
+        }
+    }
+
+    /**
      * A new or out-of-sync member becomes a replica of the primary, in the {@link AckRole} that the entry gives it.
      *
      * @param removedTransactions what its agent has removed from it, and where that is saved; empty for nothing
@@ -333,11 +363,12 @@ public final class MemberEntries {
                     : member;
             Group next = current.withMember(joined.withStatus(MembershipStatus.IN_SYNC))
                     .withWriterHistory(current.history().writerHistory().withJoined(member.name()));
+            boolean rejoins = known && current.member(member.name()).addition() == null;
             String message = member.name()
-                    + (known ? " has rejoined as a replica" : " is a new replica")
+                    + (rejoins ? " has rejoined as a replica" : " is a new replica")
                     + (removedTransactions.isEmpty() ? "" : "; " + removedTransactions);
             return GroupChange.of(next, message, "member", member.name(), "evidence", evidence)
-                    .withKind(known ? "member-rejoined" : "member-joined");
+                    .withKind(rejoins ? "member-rejoined" : "member-joined");
         }
     }
 

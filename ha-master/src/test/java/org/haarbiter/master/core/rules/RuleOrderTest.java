@@ -26,7 +26,12 @@ class RuleOrderTest {
             Rule.ABORT_SWITCHOVER,
             Rule.SELECT_FAILOVER_CANDIDATE);
     private static final Set<Rule> MEMBER_CHANGES = EnumSet.of(
-            Rule.MEMBER_OUT_OF_SYNC, Rule.MEMBER_JOINS, Rule.MEMBER_RESYNC, Rule.INCREASE_ACKS, Rule.MEMBER_REBUILD);
+            Rule.MEMBER_OUT_OF_SYNC,
+            Rule.MEMBER_ADDED,
+            Rule.MEMBER_JOINS,
+            Rule.MEMBER_RESYNC,
+            Rule.INCREASE_ACKS,
+            Rule.MEMBER_REBUILD);
 
     private static void assertBefore(Set<Rule> earlier, Set<Rule> later) {
         assertThat(Collections.max(earlier)).isLessThan(Collections.min(later));

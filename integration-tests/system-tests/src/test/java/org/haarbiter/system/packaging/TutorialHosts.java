@@ -38,41 +38,58 @@ final class TutorialHosts implements AutoCloseable {
     private final Path workDir;
     private final List<SystemdContainer> hosts = new ArrayList<>();
     private final List<String> blocks;
+    private final String[] options;
     private int executed;
     private String token = "";
 
     /** Boots the hosts, with the packages in {@code /srv}. The options are for systemd-nspawn. */
     TutorialHosts(Path workDir, String tutorial, String... options) throws Exception {
         this.workDir = workDir;
+        this.options = options.clone();
         this.blocks = BLOCK.matcher(Files.readString(Checkout.root().resolve("docs/tutorials/" + tutorial)))
                 .results()
                 .map(block -> block.group(1))
                 .toList();
         try {
             for (int n : ALL) {
-                hosts.add(new SystemdContainer(workDir.resolve("db-" + n), options));
-                for (Path deb : PackageRoot.arbiterDebs()) {
-                    Files.copy(deb, host(n).resolve("srv").resolve(deb.getFileName()));
-                }
-                host(n).skipMasterClassArchive();
-                // These only slow down the installation of local packages.
-                host(n).runChecked("rm -rf /var/lib/apt/lists/* /etc/apt/apt.conf.d/* /var/lib/man-db/auto-update");
-                host(n).runChecked("hostname db-" + n + "; for n in 1 2 3; do echo 10.0.1.2$n db-$n; done >>/etc/hosts;"
-                        + " echo 127.0.0.1 localhost >>/etc/hosts");
+                boot(n);
             }
             host(3).runChecked("ip link add eth0 type bridge");
-            for (int n : List.of(1, 2)) {
-                host(3).connect("db" + n, host(n), "eth0");
-                host(3).runChecked("ip link set db" + n + " master eth0 up");
-            }
             for (int n : ALL) {
-                host(n).runChecked("ip address add " + address(n)
-                        + "/24 dev eth0 && ip link set eth0 up && ip route add default dev eth0");
+                connect(n);
             }
         } catch (Exception | AssertionError e) {
             close();
             throw e;
         }
+    }
+
+    private void boot(int n) throws Exception {
+        hosts.add(new SystemdContainer(workDir.resolve("db-" + n), options));
+        for (Path deb : PackageRoot.arbiterDebs()) {
+            Files.copy(deb, host(n).resolve("srv").resolve(deb.getFileName()));
+        }
+        host(n).skipMasterClassArchive();
+        // These only slow down the installation of local packages.
+        host(n).runChecked("rm -rf /var/lib/apt/lists/* /etc/apt/apt.conf.d/* /var/lib/man-db/auto-update");
+        host(n).runChecked("hostname db-" + n + "; for n in 1 2 3 4; do echo 10.0.1.2$n db-$n; done >>/etc/hosts;"
+                + " echo 127.0.0.1 localhost >>/etc/hosts");
+    }
+
+    /** The bridge is on db-3, where the link to db-N is named dbN. */
+    private void connect(int n) throws Exception {
+        if (n != 3) {
+            host(3).connect("db" + n, host(n), "eth0");
+            host(3).runChecked("ip link set db" + n + " master eth0 up");
+        }
+        host(n).runChecked("ip address add " + address(n)
+                + "/24 dev eth0 && ip link set eth0 up && ip route add default dev eth0");
+    }
+
+    /** Boots {@code db-4}, which is not part of {@link #ALL}. */
+    void addFourthHost() throws Exception {
+        boot(4);
+        connect(4);
     }
 
     static String address(int host) {

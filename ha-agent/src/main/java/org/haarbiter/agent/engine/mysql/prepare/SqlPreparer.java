@@ -1,5 +1,6 @@
 package org.haarbiter.agent.engine.mysql.prepare;
 
+import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -38,6 +39,7 @@ public final class SqlPreparer implements ServerPreparer {
     private final UnloggedGtids unloggedGtids;
     private final ServerCertificateFiles certificateFiles;
     private final SourceVerification verification;
+    private List<HostPort> otherServers = List.of();
 
     private interface Task {
         void run(SqlServerState server, MysqlConnection session, long deadline) throws EngineException, MysqlException;
@@ -137,7 +139,35 @@ public final class SqlPreparer implements ServerPreparer {
 
     @Override
     public void setOtherServers(Collection<HostPort> servers) {
+        otherServers = List.copyOf(servers);
         verification.setOtherServers(servers);
+    }
+
+    @Override
+    public void beginAddition(Duration timeout) throws EngineException {
+        withServer("reading the server's settings", timeout, (server, session, deadline) -> {
+            for (HostPort other : otherServers) {
+                requireOtherId(server.variable("server_id"), other, deadline);
+            }
+            if (server.variable("gtid_mode").equals("OFF")) {
+                originals.recordIfAbsent(
+                        Map.of(SqlOriginals.VARIABLE + "gtid_mode", SqlReleasePlan.ANY_SOURCE_GTID_MODE));
+            }
+        });
+    }
+
+    /** A replica skips the transactions that have its own ID, and a source disconnects one of two replicas with the same. */
+    private void requireOtherId(String serverId, HostPort other, long deadline) throws EngineException {
+        try (MysqlConnection remote =
+                local.openRemoteSession(other, local.settings().replication(), deadline)) {
+            if (remote.run("SELECT @@server_id", deadline).get(0).text(0, 0).equals(serverId)) {
+                throw new EngineException(
+                        "server_id is " + serverId + ", as on " + other
+                                + " (must be unique in the group). Change it in the server's configuration, and restart the server.");
+            }
+        } catch (IOException | MysqlException e) {
+            throw new EngineException("reading the server_id of " + other + ": " + e.getMessage(), e);
+        }
     }
 
     @Override
@@ -290,6 +320,9 @@ public final class SqlPreparer implements ServerPreparer {
                 lines.removeIf(line -> line.startsWith(setting.name() + "="));
             }
         }
+        if (new SqlReleasePlan(server, originals.read()).keepsLog()) {
+            lines.add(SqlAdoptionPlan.LOG_BIN_LINE);
+        }
         return lines;
     }
 
@@ -411,7 +444,7 @@ public final class SqlPreparer implements ServerPreparer {
         }
         originals.delete();
         verification.forget();
-        if (stored.get(SqlOriginals.CONFIG).equals(SqlAdoptionPlan.LOG_BIN_LINE)) {
+        if (stored.get(SqlOriginals.CONFIG).endsWith(SqlAdoptionPlan.LOG_BIN_LINE)) {
             // The next adoption replaces the file, and must not drop this line.
             originals.put(SqlOriginals.VARIABLE + "log_bin", "OFF");
         }

@@ -18,10 +18,14 @@ final class SqlReleasePlan {
 
     static final int LAST_STAGE = SqlStep.LAST_GTID_STAGE + 1;
 
+    /** Replaces OFF as the original gtid_mode of a member that was added later. Its source may have had GTIDs before the adoption. */
+    static final String ANY_SOURCE_GTID_MODE = "OFF_PERMISSIVE";
+
     private final SqlServerState server;
     private final Map<String, String> variables;
     private final boolean demoted;
     private final boolean promoted;
+    private final boolean keepsLog;
     private final List<SqlStep> steps = new ArrayList<>();
     private final List<ServerChange> restarts = new ArrayList<>();
 
@@ -30,6 +34,9 @@ final class SqlReleasePlan {
         this.variables = originals.section(SqlOriginals.VARIABLE);
         this.demoted = originals.wasPrimary() && server.isReplica();
         this.promoted = !originals.wasPrimary() && !server.isReplica();
+        // Only a member that was added later had neither a source nor a binary log. The release may make it the
+        // primary.
+        this.keepsLog = (promoted || originals.wasPrimary()) && "OFF".equals(variables.get("log_bin"));
         // Before the role's variables: these steps turn super_read_only on again.
         for (String plugin : originals.section(SqlOriginals.MISSING_PLUGIN).keySet()) {
             if (!server.missingPlugins().containsKey(plugin)) {
@@ -91,7 +98,7 @@ final class SqlReleasePlan {
         if (setting.method() == Method.ONLINE) {
             // A channel with REQUIRE_ROW_FORMAT would stop at the first statement event.
             restore(name, name.equals("binlog_format") ? LAST_STAGE : 1);
-        } else if (!name.equals("log_bin") || !promoted) {
+        } else if (!name.equals("log_bin") || !keepsLog) {
             restarts.add(new ServerChange(name, current, original, Method.RESTART, 0, ""));
         }
     }
@@ -116,9 +123,21 @@ final class SqlReleasePlan {
 
     /** The lines that must stay installed, because the server's own configuration was written for its other role. */
     List<String> remainingConfigLines() {
+        List<String> lines = new ArrayList<>();
         if (demoted) {
-            return List.of("read_only=ON");
+            lines.add("read_only=ON");
         }
-        return promoted && "OFF".equals(variables.get("log_bin")) ? List.of(SqlAdoptionPlan.LOG_BIN_LINE) : List.of();
+        if (demoted && ANY_SOURCE_GTID_MODE.equals(variables.get("gtid_mode"))) {
+            lines.add("gtid_mode=" + ANY_SOURCE_GTID_MODE);
+        }
+        if (keepsLog) {
+            lines.add(SqlAdoptionPlan.LOG_BIN_LINE);
+        }
+        return lines;
+    }
+
+    /** True if the binary log stays on, although the server's own configuration lacks it. */
+    boolean keepsLog() {
+        return keepsLog;
     }
 }
