@@ -137,6 +137,14 @@ final class MemberProblemFinder {
             if (recorded != null && lastReport.addressDiffers(recorded)) {
                 found.add(addressChangedProblem(recorded, lastReport, role));
             }
+            if (recorded != null && report.node() == null && !report.site().equals(recorded.site())) {
+                found.add(
+                        Problem.warning(
+                                ProblemCode.MEMBER_SITE_CHANGED,
+                                "The agent reports the site " + report.site() + ", but " + recorded.site()
+                                        + " is recorded and still applies.",
+                                "Correct 'site' in the agent's settings. If the server has moved, stop it, run 'hactl member remove', and let it join again."));
+            }
             found.addAll(report.problems());
             report.checks()
                     .blockers()

@@ -150,8 +150,7 @@ final class MembershipRules {
             }
             // If it is the only replica, only the primary has all transactions either way.
             boolean onlyReplica =
-                    group.syncSet().stream().allMatch(other -> other.name().equals(name))
-                            && primary.report().syncReplicas() <= 0;
+                    group.replicas().size() == 1 && primary.report().syncReplicas() <= 0;
             if (onlyReplica || othersCover(snapshot, name, lastReport)) {
                 String cause = group.rebuildRequiredMessage(name, blocker);
                 return new Fire(
@@ -358,9 +357,10 @@ final class MembershipRules {
                 waitReason = group.rebuildRequiredMessage(report.member(), blocker);
                 continue;
             }
-            // A known member keeps its address, or a stolen agent key could change it by leaving and rejoining.
-            Member member = Member.of(report, MembershipStatus.IN_SYNC)
-                    .withAddress(loggedMember == null ? report.address() : loggedMember.address());
+            // A known member keeps its address and site, or a stolen agent key could change them by leaving and
+            // rejoining.
+            Member reported = Member.of(report, MembershipStatus.IN_SYNC);
+            Member member = loggedMember == null ? reported : reported.withPlaceOf(loggedMember);
             return new Fire(
                     new MemberJoined(
                             group.name(),

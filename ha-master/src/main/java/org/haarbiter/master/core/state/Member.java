@@ -91,6 +91,21 @@ public record Member(
         return new Member(name, site, address, serverId, formerServerIds, electable, status, donor, autoRebuild, role);
     }
 
+    /** This member at the site and address of its earlier record. */
+    public Member withPlaceOf(Member earlier) {
+        return new Member(
+                name,
+                earlier.site,
+                earlier.address,
+                serverId,
+                formerServerIds,
+                electable,
+                status,
+                donor,
+                autoRebuild,
+                ackRole);
+    }
+
     /** This member at another address. */
     public Member withAddress(HostPort newAddress) {
         return new Member(
