@@ -134,7 +134,7 @@ final class UnmanagedAcksRule {
         ReplicaConnections replicas = primary.report().ackStatus().replicas();
         List<Connection> others = new ArrayList<>();
         for (Connection connection : replicas.connections()) {
-            if (!isReplica(snapshot, connection.serverId())) {
+            if (!isSyncReplica(snapshot, connection.serverId(), primary)) {
                 others.add(connection);
             }
         }
@@ -149,16 +149,27 @@ final class UnmanagedAcksRule {
     }
 
     /** True if the server is a replica that the proof counts. A member outside the sync set is not. */
-    private static boolean isReplica(GroupSnapshot snapshot, String serverId) {
+    private static boolean isSyncReplica(GroupSnapshot snapshot, String serverId, ReceivedReport primary) {
         for (Member replica : snapshot.adopted().syncSet()) {
             ReceivedReport lastReport = snapshot.reportOf(replica.name());
             // A reprovisioned server's identity differs from the one in the log.
             if (replica.serverId().equals(serverId)
                     || (lastReport != null && lastReport.report().serverId().equals(serverId))) {
-                return !serverId.isEmpty();
+                return !serverId.isEmpty() && (lastReport == null || !hasStoppedAcks(snapshot, lastReport, primary));
             }
         }
         return false;
+    }
+
+    /**
+     * True if a leaving replica has reconnected without acks, so that it accounts for none of the primary's semi-sync clients. Its old
+     * connection gets a moment to close, unless the log already records such a client: the record must not end meanwhile.
+     */
+    private static boolean hasStoppedAcks(GroupSnapshot snapshot, ReceivedReport replica, ReceivedReport primary) {
+        return replica.report().agentStatus().acksDisabled()
+                && replica.report().receiving()
+                && (!snapshot.adopted().primaryTerm().unmanagedAcks().isEmpty()
+                        || primary.probedNanos() >= replica.since().ackRoleNanos() + SETTLE_NANOS);
     }
 
     /** If the primary's agent could not identify the semi-sync clients: by how many they outnumber the group's replicas. */
