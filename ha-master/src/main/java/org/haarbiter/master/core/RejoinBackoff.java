@@ -3,6 +3,7 @@ package org.haarbiter.master.core;
 import java.util.Collections;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import org.haarbiter.master.core.state.AckRole;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.MembershipStatus;
@@ -60,6 +61,10 @@ final class RejoinBackoff {
                         && after.status() != MembershipStatus.OUT_OF_SYNC
                         && !wasRebuilding)
                 || (!before.electable() && after.electable())
+                || (before.status() == MembershipStatus.IN_SYNC
+                        && before.ackRole() != after.ackRole()
+                        && after.ackRole() == AckRole.SYNC)
+                || (before.ackRole() == AckRole.ASYNC && after.ackRole() == AckRole.LEAVING)
                 || (!wasRebuilding && after.donor() != null);
     }
 

@@ -31,6 +31,7 @@ import org.haarbiter.master.core.endpoints.EndpointGroup;
 import org.haarbiter.master.core.enrollment.Enrollments;
 import org.haarbiter.master.core.enrollment.GroupPassword;
 import org.haarbiter.master.core.reports.ReportState;
+import org.haarbiter.master.core.state.AckRole;
 import org.haarbiter.master.core.state.Change;
 import org.haarbiter.master.core.state.ChangeEntries;
 import org.haarbiter.master.core.state.ClusterState;
@@ -70,7 +71,7 @@ import org.junit.jupiter.api.Test;
 
 class StateCodecTest {
     /** The index of {@link DnsEntries.EndpointGroupSet} in the entry list. */
-    private static final int ENDPOINTS_SET_INDEX = 24;
+    private static final int ENDPOINTS_SET_INDEX = 25;
 
     private final StateCodec codec = new StateCodec();
 
@@ -134,6 +135,8 @@ class StateCodecTest {
                         "g", 1, "3e11fa47-71ca-11e1-9e33-c80aa9429562:1-7", "a session was killed", 5),
                 new PolicyEntries.UnmanagedAcksChanged("g", 1, "10.0.0.9", "it acknowledges", 5),
                 new PolicyEntries.RequiredAcksChanged("g", 1, 2, "said so", 5),
+                new PolicyEntries.SyncReplicasChanged(
+                        "g", 1, new TreeMap<>(Map.of("c", AckRole.LEAVING)), "it is local", 5),
                 new PolicyEntries.Degraded("g", 1, "no replica is left", 5),
                 new PolicyEntries.PolicyChanged(
                         "g",
@@ -343,7 +346,7 @@ class StateCodecTest {
                         0,
                         "",
                         new java.util.TreeSet<>(java.util.Set.of("c")),
-                        InitialAcks.UNCHANGED,
+                        new InitialAcks(new TreeMap<>(Map.of("c", AckRole.ASYNC)), "south"),
                         new Proof(Proof.Basis.SEALED_QUORUM, DataLoss.NONE, "proof"),
                         new TreeMap<>(Map.of("sealed", 12L)),
                         details,

@@ -42,7 +42,10 @@ final class IsolationCheck {
         List<MemberReport> replicas = replicas(snapshot);
         long timeoutNanos = snapshot.heartbeatTimeoutNanos(group.primary());
         // One replica takes over, and another must acknowledge its commits.
-        return replicas.size() >= 2
+        return snapshot.reachableReplicas().stream()
+                                .filter(replica -> SyncSetPlanner.isSuitable(snapshot, replica))
+                                .count()
+                        >= 2
                 && replicas.stream()
                         .allMatch(replica ->
                                 !replica.receiving() || Nanos.ofMillis(replica.sourceLastSeenMillis()) >= timeoutNanos);

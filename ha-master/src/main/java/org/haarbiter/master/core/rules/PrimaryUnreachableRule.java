@@ -78,10 +78,7 @@ final class PrimaryUnreachableRule {
 
     /** True if the group need not wait for the heartbeat timeout, because sealing alone stops the old primary. */
     static boolean usesHostProbes(Group group) {
-        return group.isLosslessByAcks()
-                && (group.replicas().size() >= MIN_PROBING_REPLICAS
-                        || group.replicas().stream()
-                                .anyMatch(replica -> SyncSetPlanner.onlyOtherSite(group, replica.site()) != null));
+        return group.isLosslessByAcks() && group.replicas().size() >= MIN_PROBING_REPLICAS;
     }
 
     /**
@@ -106,11 +103,13 @@ final class PrimaryUnreachableRule {
                 reporters.add(replica.name());
             }
         }
+        // A single reporter could be lying, so a second silent member must show that the primary's site is lost.
         boolean mayWrite = reporters.size() >= MIN_PROBING_REPLICAS
-                || reporters.stream()
-                        .anyMatch(reporter -> SyncSetPlanner.lostOtherSite(
-                                        group, group.member(reporter).site(), snapshot::isSilent)
-                                != null);
+                || (group.replicas().stream().anyMatch(replica -> !group.isRemote(replica))
+                        && reporters.stream()
+                                .anyMatch(reporter -> SyncSetPlanner.lostOtherSite(
+                                                group, group.member(reporter).site(), snapshot::isSilent)
+                                        != null));
         if (!mayWrite || reporters.stream().filter(group::isInSyncSet).count() < Math.max(1, group.requiredSeals())) {
             return new Skip(primary + " is reachable");
         }

@@ -99,6 +99,10 @@ public enum Rule {
             "A primary that is restarted while its group is paused becomes writable again. If it has lost writes, a replica that has them is promoted.",
             Scope.NOT_SHARDS,
             PauseRules::checkRestartWhilePaused),
+    ACKS_WHILE_PAUSED(
+            "During a pause, other replicas still take the place of sync replicas that are lost, so that writes continue.",
+            Scope.NOT_SHARDS,
+            SyncSetRule::checkWhilePaused),
     PAUSED("A pause stops all automatic actions; commands still work.", PauseRules::check),
     PRIMARY_DEAD("When the primary's process exits, a replica is promoted.", PrimaryFailureRules::checkDead),
     PRIMARY_RESTARTED(

@@ -28,17 +28,32 @@ final class SelectionByAcks {
                 + group.syncSet().size() + " replicas are sealed, commits required " + group.requiredAcks()
                 + " ack(s), and it is the most advanced" + (fenceProof == null ? "" : "; " + fenceProof);
         Proof proof = ProofBuilder.lossless(snapshot, Proof.Basis.SEALED_QUORUM, evidence);
-        Fire catchUp = FailoverCatchUp.start(snapshot, selection.sealing(), selection.sealed(), proved, proof);
         List<ReceivedReport> candidates = selection.eligible(proved);
+        boolean mayCatchUp = true;
         if (candidates.isEmpty()) {
-            // What only an asynchronous replica has was never acknowledged. That replica is left behind.
+            // What only an asynchronous replica has was never acknowledged. It is left behind, unless it can pass that
+            // on at once.
             List<ReceivedReport> others =
                     selection.eligible(covering(selection, snapshot.inSyncSet(selection.sealed())));
             candidates = PositionComparison.covering(snapshot, others, others);
+            mayCatchUp = candidates.isEmpty() || proved.stream().allMatch(donor -> isReadyDonor(snapshot, donor));
         }
+        Fire catchUp = mayCatchUp
+                ? FailoverCatchUp.start(snapshot, selection.sealing(), selection.sealed(), proved, proof)
+                : null;
         return catchUp != null || candidates.isEmpty()
                 ? catchUp
                 : selection.select(CandidateRanking.best(snapshot, candidates), proof);
+    }
+
+    private static boolean isReadyDonor(GroupSnapshot snapshot, ReceivedReport donor) {
+        ReceivedReport primary = snapshot.reportOf(snapshot.adopted().primary());
+        Position newest = snapshot.positions().newest();
+        return primary != null
+                && newest != null
+                && donor.report().applying()
+                && (donor.applied().covers(newest)
+                        || GoalPlanner.isRecent(donor.applied(), primary, snapshot.positions(), snapshot.settings()));
     }
 
     /** The replicas that have every acknowledged write, whether eligible or not. Model rules: {@code MOST_ADVANCED}, {@code MIN_POSITION}. */

@@ -48,6 +48,14 @@ public final class SyncSetPlanner {
                 && (lastReport == null || !lastReport.report().checks().delayed());
     }
 
+    /** True if no member but these two could acknowledge commits. */
+    static boolean hasNoThirdMember(GroupSnapshot snapshot, String first, String second) {
+        Group group = snapshot.adopted();
+        return group.members().values().stream()
+                .filter(member -> !member.name().equals(first) && !member.name().equals(second))
+                .noneMatch(member -> !appliesTo(group) || isSuitable(snapshot, member));
+    }
+
     /** True if an asynchronous replica could acknowledge in place of this member, which is the only one that does. */
     public static boolean hasStandIn(GroupSnapshot snapshot, String member) {
         Group group = snapshot.adopted();
@@ -127,9 +135,11 @@ public final class SyncSetPlanner {
             List<Member> remote = pool.stream()
                     .filter(replica -> !replica.site().equals(candidate.site()))
                     .toList();
-            // A drained primary rejoins within a few heartbeats, and a planned switch is no reason to weaken the
+            // A drained primary rejoins within a few heartbeats, except in a pause, and a planned switch is no reason
+            // to weaken the
             // guarantee.
             boolean awaitsOldPrimary = group.phase() instanceof Phase.Draining
+                    && snapshot.pause() == null
                     && group.isRemote(candidate)
                     && isSuitable(snapshot, group.primaryMember());
             if (!remote.isEmpty() || awaitsOldPrimary) {

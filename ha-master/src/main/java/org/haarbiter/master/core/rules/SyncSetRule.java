@@ -26,6 +26,12 @@ final class SyncSetRule {
     private final Group group;
     private final ReceivedReport primary;
 
+    /** One kind of change; null if none is due. */
+    private interface Change {
+        @Nullable
+        Fire propose(SyncSetRule rule);
+    }
+
     private SyncSetRule(GroupSnapshot snapshot, ReceivedReport primary) {
         this.snapshot = snapshot;
         this.group = snapshot.adopted();
@@ -33,6 +39,17 @@ final class SyncSetRule {
     }
 
     static Verdict check(GroupSnapshot snapshot) {
+        return check(snapshot, List.of(SyncSetRule::add, SyncSetRule::startLeaving, SyncSetRule::finishLeaving));
+    }
+
+    /** {@link Rule#ACKS_WHILE_PAUSED}. */
+    static Verdict checkWhilePaused(GroupSnapshot snapshot) {
+        return snapshot.pause() == null
+                ? new Skip("not paused")
+                : check(snapshot, List.of(rule -> rule.isUnserved() ? rule.add() : null));
+    }
+
+    private static Verdict check(GroupSnapshot snapshot, List<Change> changes) {
         Group group = snapshot.adopted();
         if (!SyncSetPlanner.appliesTo(group)) {
             return new Skip("it applies only to a lossless MySQL or MariaDB group");
@@ -42,15 +59,16 @@ final class SyncSetRule {
             return new Skip(group.primary() + " is not known to be writable");
         }
         SyncSetRule rule = new SyncSetRule(snapshot, primary);
-        Fire fire = rule.add();
-        fire = fire != null ? fire : rule.startLeaving();
-        fire = fire != null ? fire : rule.finishLeaving();
-        return fire != null
-                ? fire
-                : new Skip(
-                        group.syncSet().isEmpty()
-                                ? "no replica acknowledges commits"
-                                : "commits are acknowledged by " + names(group.syncSet()));
+        for (Change change : changes) {
+            Fire fire = change.propose(rule);
+            if (fire != null) {
+                return fire;
+            }
+        }
+        return new Skip(
+                group.syncSet().isEmpty()
+                        ? "no replica acknowledges commits"
+                        : "commits are acknowledged by " + names(group.syncSet()));
     }
 
     /**
@@ -65,8 +83,14 @@ final class SyncSetRule {
         List<Member> others = group.replicas().stream()
                 .filter(replica -> replica.ackRole() != AckRole.SYNC)
                 .toList();
-        List<Member> ready = others.stream().filter(this::isReady).toList();
-        boolean unserved = workingSyncReplicas().isEmpty();
+        if (others.isEmpty()) {
+            return null;
+        }
+        boolean unserved = isUnserved();
+        List<Member> ready = others.stream()
+                .filter(replica -> isReady(replica)
+                        && (unserved || MembershipRules.backoffReason(snapshot, replica.name()) == null))
+                .toList();
         List<Member> wanted = ready.stream()
                 .filter(replica -> (isPreferred(replica) || usesLocalAcks()) && (unserved || hasApplied(replica)))
                 .toList();
@@ -85,7 +109,9 @@ final class SyncSetRule {
                 .filter(replica -> replica.ackRole() == AckRole.ASYNC)
                 .filter(replica -> {
                     ReceivedReport lastReport = snapshot.runningReport(replica.name());
-                    return lastReport != null && lastReport.needsAcksToRefetch(primary, group);
+                    return lastReport != null
+                            && lastReport.needsAcksToRefetch(primary, group)
+                            && MembershipRules.backoffReason(snapshot, replica.name()) == null;
                 })
                 .toList();
         return refetching.isEmpty()
@@ -99,6 +125,12 @@ final class SyncSetRule {
     /** Only while another replica works, because any ack is better than none. */
     private @Nullable Fire startLeaving() {
         List<Member> working = workingSyncReplicas();
+        // An agent reports what it was told. Only the primary shows that the acks arrive.
+        if (primary.report().syncReplicas() < working.size()
+                || Nanos.ofMillis(primary.report().waitingMillis())
+                        >= snapshot.heartbeatTimeoutNanos(group.primary())) {
+            return null;
+        }
         boolean preferredWorks = working.stream().anyMatch(this::isPreferred);
         List<Member> local =
                 syncReplicas().stream().filter(replica -> !isPreferred(replica)).toList();
@@ -181,6 +213,14 @@ final class SyncSetRule {
                             && !lastReport.report().agentStatus().acksDisabled();
                 })
                 .toList();
+    }
+
+    /** True if no sync replica works, or commits are blocked although enough seem to. */
+    private boolean isUnserved() {
+        int working = workingSyncReplicas().size();
+        return working == 0
+                || (working >= group.requiredAcks()
+                        && SemiSyncRules.blockedNanos(snapshot, primary) >= graceNanos(snapshot));
     }
 
     private boolean isPreferred(Member replica) {

@@ -381,6 +381,7 @@ public final class TransitionPlanner {
         Group group = snapshot.group();
         if (group != null
                 && group.replicas().size() > 1
+                && !SyncSetPlanner.hasNoThirdMember(snapshot, group.primary(), member)
                 && GoalPlanner.caughtUpReplicasWithout(snapshot, member) < group.desiredAcks()) {
             return waiting("waiting for the replicas other than " + member + " to catch up");
         }
@@ -394,7 +395,9 @@ public final class TransitionPlanner {
                     + "; check that the server reads the arbiter's configuration file last");
         }
         Group group = snapshot.group();
-        NextStep suspension = group != null && group.members().size() == 2 ? suspendAcks(group) : null;
+        NextStep suspension = group != null && SyncSetPlanner.hasNoThirdMember(snapshot, group.primary(), member)
+                ? suspendAcks(group)
+                : null;
         return suspension != null
                 ? suspension
                 : advance(
@@ -430,10 +433,10 @@ public final class TransitionPlanner {
             }
         }
         // The old primary will be the only replica, and is restarted next.
-        NextStep suspension =
-                group.members().size() == 2 && members.needing(Method.RESTART).contains(group.primary())
-                        ? suspendAcks(group)
-                        : null;
+        NextStep suspension = SyncSetPlanner.hasNoThirdMember(snapshot, group.primary(), started.candidate())
+                        && members.needing(Method.RESTART).contains(group.primary())
+                ? suspendAcks(group)
+                : null;
         return suspension != null
                 ? suspension
                 : new NextStep(started, "switching over to " + started.candidate(), false);
