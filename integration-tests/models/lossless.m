@@ -285,7 +285,7 @@ ruleset s: Server do
 
   ruleset donor: Server do
     rule "log: start catch-up" CATCH_UP & log.phase = Sealing & log.catchUp = NoCatchUp & s != donor & IsSealed(s) & IsSealed(donor)
-        & ProofHolds() & IsProved(donor) ==>
+        & ProofHolds() & IsProved(donor) & (rep[s].has -> rep[donor].has) ==>
       log.catchUp := rep[donor].has ? WithWrite : WithoutWrite; log.catchingUp[s] := true;
     end;
   end;
