@@ -69,7 +69,7 @@ final class RebuildFaults {
     /** True if the operator leaves this member's rebuild to the leader. */
     static boolean isLeftToLeader(World world, Group group, Member member) {
         SimMaster leader = world.leader();
-        return RebuildRules.isEnabled(group)
+        return RebuildRules.isEnabled(group, member)
                 && member.status() == MembershipStatus.OUT_OF_SYNC
                 && (leader == null
                         || leader.arbiter().state().group(group.name()) == null

@@ -60,7 +60,8 @@ final class MemberCommands {
                 new MemberEntries.MemberAccepted(
                         group.name(), name, address, command.actor(), command.reason(), snapshot.timestampMillis()),
                 name + " at " + address
-                        + " is accepted. An empty server gets the group's settings and a copy of the data; 'hactl status' shows the progress");
+                        + " is accepted. An empty server gets the group's settings and a copy of the data; 'hactl check "
+                        + group.name() + "' shows the progress");
     }
 
     /**

@@ -108,7 +108,8 @@ public record Member(
                 status,
                 donor,
                 autoRebuild,
-                ackRole);
+                ackRole,
+                addition);
     }
 
     /** This member at another address. */

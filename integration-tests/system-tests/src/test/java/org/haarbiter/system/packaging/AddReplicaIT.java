@@ -24,6 +24,7 @@ import org.junit.jupiter.api.Test;
 class AddReplicaIT {
     private static final int MASTER = 3;
     private static final int NEW = 4;
+    private static final String AUDIT_FILE = "/var/lib/ha-arbiter/master/audit.jsonl";
 
     @Test
     void mariadb() throws Exception {
@@ -98,7 +99,7 @@ class AddReplicaIT {
                     writer.destroyForcibly().waitFor();
                     System.out.println(hosts.host(NEW).run("cat /srv/join.log").combined());
                     System.out.println(hosts.host(MASTER)
-                            .run("hactl check " + group + "; hactl log " + group)
+                            .run("hactl check " + group + "; grep -o '\"message\":\"[^\"]*' " + AUDIT_FILE)
                             .combined());
                 }
                 removeMembers();
@@ -153,7 +154,7 @@ class AddReplicaIT {
             assertThat(run(NEW, "cat /srv/join.log"))
                     .contains("is adopted", "has caught up", "exit 0")
                     .doesNotContain("only observed", "hactl adopt");
-            assertThat(hactl("log " + group + " --limit 200"))
+            assertThat(run(MASTER, "cat " + AUDIT_FILE))
                     .as("the failover happened between the start of the copy and its end")
                     .containsSubsequence("db-4 is being rebuilt", "PRIMARY_UNREACHABLE", "db-4 is a new replica");
             List<String> ids = awaitWrites();
