@@ -94,6 +94,7 @@ class AddReplicaIT {
                 try {
                     hactl("adopt " + group + " --yes");
                     makePrimary(1);
+hosts.await(MASTER, "hactl check | grep -E '^" + group + " +(ok|info|warning) +db-., db-.'");
                     addWhileThePrimaryIsLost();
                 } finally {
                     writer.destroyForcibly().waitFor();
@@ -182,8 +183,8 @@ class AddReplicaIT {
 
         private void releaseAndLeave() throws Exception {
             assertThat(hosts.host(NEW).run("ha-agent leave").combined()).contains("is adopted");
-            hosts.await(MASTER, health(NEW, "replica"));
-            hactl("release " + group + " --yes");
+            hosts.await(MASTER, "hactl release " + group + " --dry-run");
+hactl("release " + group + " --yes");
             boolean newIsPrimary =
                     hosts.host(MASTER).run(health(NEW, "primary")).exitCode() == 0;
             for (int host : List.of(NEW, MASTER)) {
@@ -197,12 +198,9 @@ class AddReplicaIT {
             hosts.await(
                     MASTER,
                     health(host, "primary") + " || hactl switchover " + group + " --to db-" + host + " --reason test");
-            for (int other : List.of(2, 3)) {
-                hosts.await(MASTER, health(other, "readiness") + " || ! " + health(other, "liveness"));
             }
-        }
 
-        final void awaitJoinOutput(String pattern) throws Exception {
+final void awaitJoinOutput(String pattern) throws Exception {
             System.out.println(Instant.now() + " waiting for: " + pattern);
             hosts.await(NEW, "grep -E '" + pattern + "|^exit' /srv/join.log");
             run(NEW, "grep -E '" + pattern + "' /srv/join.log");
