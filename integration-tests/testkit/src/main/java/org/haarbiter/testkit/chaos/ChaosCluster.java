@@ -80,12 +80,10 @@ final class ChaosCluster implements AutoCloseable {
      *
      * @param notes receives what did not take effect because of another fault
      */
-    Closeable inject(ScheduledFault fault, List<Node> side, Consumer<String> notes) throws IOException {
-        List<Node> masters =
-                cluster.masters().names().stream().map(cluster.topology()::node).toList();
-        List<Node> members = cluster.servers().group().servers().stream()
-                .map(server -> cluster.topology().node(server.name()))
-                .toList();
+    Closeable inject(ScheduledFault fault, EpisodeRoles roles, Consumer<String> notes) throws IOException {
+        List<Node> side = nodes(roles.hosts(fault.target()));
+        List<Node> masters = nodes(roles.masters());
+        List<Node> members = nodes(roles.members());
         List<Node> everything = cluster.topology().network().hosts();
         everything.remove((Node) cluster.topology().clientHost());
         // Clients are cut off only with their site. One that still reaches a partitioned server can reveal a second
@@ -96,7 +94,7 @@ final class ChaosCluster implements AutoCloseable {
         String name = side.get(0).name();
         return switch (fault.kind()) {
             case KILL -> host(name).kill();
-            case HANG -> host(name).hang(fault.isPermanent());
+            case HANG -> host(name).hang(fault.isLasting());
             case PAUSE, POWER_OFF -> stopHosts(side, everything, fault.kind() == ScheduledFault.Kind.PAUSE);
             case RESTART -> {
                 disconnectMysqlClients(name, notes);
@@ -116,8 +114,13 @@ final class ChaosCluster implements AutoCloseable {
             case DROP_OUTBOUND -> drop(side, except(others, side), false, 100);
             case CUT_MEMBERS -> drop(side, except(members, side), true, 100);
             case CUT_MASTERS -> drop(side, except(masters, side), true, 100);
+            case CUT_LINK -> drop(side, nodes(roles.hosts(ScheduledFault.Target.OTHER_SITE)), true, 100);
             case PACKET_LOSS -> drop(side, except(others, side), true, LOSS_PERCENT);
         };
+    }
+
+    private List<Node> nodes(List<String> names) {
+        return names.stream().map(cluster.topology()::node).toList();
     }
 
     /** The network goes first and returns last, so that no process reports the fault and no connection is reset. */

@@ -53,8 +53,8 @@ public final class ChaosMain implements Callable<Integer> {
     @Option(names = "--sites", split = ",")
     private List<String> sites = new ArrayList<>();
 
-    @Option(names = "--leader")
-    private @Nullable String leader;
+    @Option(names = "--leader", split = ",")
+    private List<String> leaders = new ArrayList<>();
 
     @Option(names = "--episode")
     private List<String> givenEpisodes = new ArrayList<>();
@@ -118,9 +118,10 @@ public final class ChaosMain implements Callable<Integer> {
                 minutes >= 1 && minutes <= MAX_MINUTES,
                 "--minutes must be 1 to " + MAX_MINUTES + ", got " + minutes + ".");
         require(
-                sites.size() != 1 && sites.size() <= 4 && TestTopology.CLIENT_SITES.containsAll(sites),
-                "--sites must be north or south for each of 2 to 4 members, got " + sites + ".");
-        require(leader == null || leader.matches("m[123]"), "--leader must be m1, m2 or m3, got '" + leader + "'.");
+                sites.size() != 1 && sites.size() <= 4 && TestTopology.SITES.containsAll(sites),
+                "--sites must be north, south or west for each of 2 to 4 members, got " + sites + ".");
+        leaders.forEach(
+                leader -> require(leader.matches("m[123]"), "--leader must be m1, m2 or m3, got '" + leader + "'."));
         require(
                 queryTimeoutSeconds() >= 0 && queryTimeoutSeconds() < 10,
                 "--query-timeout must be 0 to 9, below the clients' socket timeout, got " + queryTimeoutSeconds()
@@ -165,7 +166,10 @@ public final class ChaosMain implements Callable<Integer> {
         EpisodeRunner.Result result;
         try {
             EpisodeRunner runner = new EpisodeRunner(
-                    clusterFor(episode), episode.faults(), leader, automaticRebuilds || engine.equals("redis"));
+                    clusterFor(episode),
+                    episode.faults(),
+                    leaders.isEmpty() ? null : leaders.get((episodes - 1) % leaders.size()),
+                    automaticRebuilds || engine.equals("redis"));
             layout = runner.layoutOptions();
             result = runner.run(episodes * SiteClients.IDS_PER_RUN, queryTimeoutSeconds());
             consecutiveErrors = 0;

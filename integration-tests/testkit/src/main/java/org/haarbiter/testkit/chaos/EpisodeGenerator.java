@@ -50,7 +50,13 @@ final class EpisodeGenerator implements Supplier<EpisodeGenerator.Episode> {
         List<ScheduledFault> faults = new ArrayList<>();
         long startMillis = 0;
         for (int count = pick(List.of(1, 2, 2, 2, 3, 3)); count > 0; count--) {
-            faults.add(drawFault(startMillis, faults.isEmpty()));
+            ScheduledFault fault = drawFault(startMillis, faults.isEmpty());
+            if (faults.isEmpty() && fault.losesSite() && random.nextBoolean()) {
+                // Only on its own must it end exactly as predicted.
+                faults.add(new ScheduledFault(fault.kind(), fault.target(), 0, ScheduledFault.HOLD));
+                break;
+            }
+            faults.add(fault);
             startMillis += random.nextLong(pick(GAPS_MILLIS));
         }
         // A permanent fault uses up the cluster anyway.
@@ -61,15 +67,22 @@ final class EpisodeGenerator implements Supplier<EpisodeGenerator.Episode> {
     private List<String> drawSites() {
         int members = pick(List.of(2, 3, 3, 4, 4));
         int inNorth = 1 + random.nextInt(members);
+        boolean lastInWest = inNorth < members - 1 && random.nextBoolean();
         return IntStream.range(0, members)
-                .mapToObj(i -> i < inNorth ? "north" : "south")
+                .mapToObj(i -> i < inNorth ? "north" : lastInWest && i == members - 1 ? "west" : "south")
                 .toList();
     }
 
     private ScheduledFault drawFault(long startMillis, boolean first) {
         List<Target> targets = new ArrayList<>(Collections.nCopies(first ? 10 : 2, Target.PRIMARY));
-        targets.addAll(
-                List.of(Target.LEADER, Target.LEADER, Target.FOLLOWER, Target.SITE, Target.SITE, Target.OTHER_SITE));
+        targets.addAll(List.of(
+                Target.LEADER,
+                Target.LEADER,
+                Target.FOLLOWER,
+                Target.SITE,
+                Target.SITE,
+                Target.OTHER_SITE,
+                Target.THIRD_SITE));
         List<Target> replicas =
                 List.of(Target.REPLICA1, Target.REPLICA2, Target.REPLICA3).subList(0, sites.size() - 1);
         targets.addAll(Collections.nCopies(first ? 3 : 8, pick(replicas)));

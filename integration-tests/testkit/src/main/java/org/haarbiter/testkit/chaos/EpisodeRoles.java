@@ -16,17 +16,13 @@ import org.haarbiter.testkit.cluster.TestTopology;
  *
  * @param members the primary, then the replicas
  * @param masters the leader, then the followers
- * @param site the hosts of the primary's site
- * @param otherSite the hosts of the other site that has clients
+ * @param sites the primary's site, then the other two
  */
-record EpisodeRoles(List<String> members, List<String> masters, List<String> site, List<String> otherSite) {
+record EpisodeRoles(List<String> members, List<String> masters, List<Site> sites) {
+    /** A site and its hosts. The DNS server stands for a redundant service, and so belongs to none. */
+    record Site(String name, List<String> hosts) {}
+
     static EpisodeRoles of(TestCluster cluster, String primary, String leader) {
-        List<List<String>> sites =
-                withFirst(cluster.servers().siteOf(cluster.database(primary)), TestTopology.CLIENT_SITES).stream()
-                        .map(name -> cluster.topology().siteHosts(name).stream()
-                                .map(VirtualNetwork.Node::name)
-                                .toList())
-                        .toList();
         return new EpisodeRoles(
                 withFirst(
                         primary,
@@ -34,8 +30,14 @@ record EpisodeRoles(List<String> members, List<String> masters, List<String> sit
                                 .map(DatabaseServer::name)
                                 .toList()),
                 withFirst(leader, cluster.masters().names()),
-                sites.get(0),
-                sites.get(1));
+                withFirst(cluster.servers().siteOf(cluster.database(primary)), TestTopology.SITES).stream()
+                        .map(name -> new Site(
+                                name,
+                                cluster.topology().siteHosts(name).stream()
+                                        .map(VirtualNetwork.Node::name)
+                                        .filter(host -> !host.equals(TestTopology.DNS))
+                                        .toList()))
+                        .toList());
     }
 
     private static List<String> withFirst(String first, List<String> all) {
@@ -47,27 +49,44 @@ record EpisodeRoles(List<String> members, List<String> masters, List<String> sit
             case PRIMARY, REPLICA1, REPLICA2, REPLICA3 -> List.of(members.get(target.memberIndex));
             case LEADER -> List.of(masters.get(0));
             case FOLLOWER -> List.of(masters.get(1));
-            case SITE -> site;
-            case OTHER_SITE -> otherSite;
+            case SITE, OTHER_SITE, THIRD_SITE -> site(target).hosts();
         };
     }
 
-    /** The hosts that stay failed. */
-    Set<String> lostHosts(List<ScheduledFault> faults) {
+    Site site(ScheduledFault.Target target) {
+        return sites.get(target.ordinal() - ScheduledFault.Target.SITE.ordinal());
+    }
+
+    /** The site that a fault takes from a group whose primary is then this member. A cut link takes the side that the group has given up. */
+    Site lostSite(ScheduledFault fault, String primary) {
+        return fault.kind() == ScheduledFault.Kind.CUT_LINK
+                        && site(fault.target()).hosts().contains(primary)
+                ? site(ScheduledFault.Target.OTHER_SITE)
+                : site(fault.target());
+    }
+
+    /** The hosts that stay failed or out of reach, if this member is then the primary. */
+    Set<String> lostHosts(List<ScheduledFault> faults, String primary) {
         return faults.stream()
-                .filter(ScheduledFault::isPermanent)
-                .flatMap(fault -> hosts(fault.target()).stream())
+                .filter(ScheduledFault::isLasting)
+                .flatMap(fault ->
+                        (fault.losesSite() ? lostSite(fault, primary).hosts() : hosts(fault.target())).stream())
                 .collect(Collectors.toSet());
     }
 
     boolean keepsQuorum(List<ScheduledFault> faults) {
-        return masters.stream().filter(lostHosts(faults)::contains).count() <= masters.size() / 2;
+        return masters.stream()
+                        .filter(lostHosts(faults, members.get(0))::contains)
+                        .count()
+                <= masters.size() / 2;
     }
 
     /** The members that fail for any time. A leader that does not reach the members sees all of them fail. */
     private Set<String> affectedMembers(List<ScheduledFault> faults) {
         return faults.stream()
-                .flatMap(fault -> (fault.kind() == ScheduledFault.Kind.CUT_MEMBERS && fault.target().memberIndex < 0
+                .flatMap(fault -> (fault.kind() == ScheduledFault.Kind.CUT_LINK
+                                        || (fault.kind() == ScheduledFault.Kind.CUT_MEMBERS
+                                                && fault.target().memberIndex < 0)
                                 ? members
                                 : hosts(fault.target()))
                         .stream())
@@ -85,7 +104,7 @@ record EpisodeRoles(List<String> members, List<String> masters, List<String> sit
      * failed too if it may return without the history that a failover needs: a restarted replica, or a replaced primary.
      */
     boolean promisesWrites(List<WhyView.Guarantee> guarantees, List<ScheduledFault> faults) {
-        Set<String> lost = lostHosts(faults);
+        Set<String> lost = lostHosts(faults, members.get(0));
         Set<String> affected = affectedMembers(faults);
         if (!keepsQuorum(faults)) {
             return affected.isEmpty() && survives(guarantees, "Masters lose quorum");
@@ -94,7 +113,7 @@ record EpisodeRoles(List<String> members, List<String> masters, List<String> sit
             return true;
         }
         Set<String> failed = new HashSet<>(affectedMembers(faults.stream()
-                .filter(fault -> fault.isPermanent() || fault.kind().mayRestartServer())
+                .filter(fault -> fault.isLasting() || fault.kind().mayRestartServer())
                 .toList()));
         boolean primary = affected.contains(members.get(0));
         if (primary) {

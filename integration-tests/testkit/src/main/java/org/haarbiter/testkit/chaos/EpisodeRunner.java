@@ -22,6 +22,7 @@ import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.GroupView;
+import org.haarbiter.common.api.MemberView;
 import org.haarbiter.common.api.SwitchView;
 import org.haarbiter.common.api.WhyView;
 import org.haarbiter.common.model.Problem;
@@ -177,7 +178,7 @@ final class EpisodeRunner {
                 violations.isEmpty() && faults.stream().noneMatch(ScheduledFault::isPermanent));
     }
 
-    /** Returns when all faults have begun, and all but the permanent ones are healed. */
+    /** Returns when all faults have begun, and all but the lasting ones are healed. */
     private void injectFaults() throws InterruptedException, ExecutionException {
         ExecutorService executor = Executors.newCachedThreadPool(DaemonThreads.factory("fault"));
         timeline.start();
@@ -196,13 +197,12 @@ final class EpisodeRunner {
         List<String> hosts = roles.hosts(fault.target());
         Thread.sleep(fault.startMillis());
         Runnable ended = timeline.beginFault(ScheduledFault.label(fault.kind()) + " " + String.join(", ", hosts));
-        Closeable injected =
-                chaos.inject(fault, hosts.stream().map(cluster.topology()::node).toList(), notes::add);
+        Closeable injected = chaos.inject(fault, roles, notes::add);
         Closeable repair = () -> {
             injected.close();
             ended.run();
         };
-        if (fault.isPermanent()) {
+        if (fault.isLasting()) {
             unhealed.add(repair);
         } else {
             Thread.sleep(fault.durationMillis());
@@ -213,21 +213,21 @@ final class EpisodeRunner {
 
     private void awaitRecovery(SiteClients clients) throws IOException {
         if (!unhealed.isEmpty()) {
-            boolean promised = roles.promisesWrites(guarantees, faults);
+            boolean promised = roles.promisesWrites(guarantees, faults) || faults.size() == 1;
             if (writesResume(clients, promised ? RESUME_TIMEOUT : UNPROMISED_RESUME_TIMEOUT)) {
-                if (roles.keepsQuorum(faults)) {
-                    Set<String> lostHosts = roles.lostHosts(faults);
-                    awaitMembers(lostHosts, group -> isHealthyExcept(group, lostHosts));
+                if (!roles.keepsQuorum(faults)) {
+                    healEarly("only a leader can show the audit log");
+                } else if (!awaitSurvivors() || faults.stream().anyMatch(ScheduledFault::isPermanent)) {
                     return;
                 }
-                healPermanentFaults("only a leader can show the audit log");
             } else if (promised) {
                 violations.add(new Violation(
                         Kind.STUCK, "hactl why promised that writes would resume, but they did not. " + diagnosis()));
-                healPermanentFaults("the data must be checked");
+                healEarly("the data must be checked");
             } else {
-                healPermanentFaults("writes did not resume, which hactl why had not promised either");
+                healEarly("writes did not resume, which hactl why had not promised either");
             }
+            heal();
         }
         if (!writesResume(clients, RESUME_TIMEOUT)) {
             violations.add(
@@ -241,8 +241,19 @@ final class EpisodeRunner {
         }
     }
 
-    private void healPermanentFaults(String reason) throws IOException {
-        notes.add("the permanent faults were healed after all, because " + reason);
+    /** Waits until the members that the lasting faults have spared are healthy. */
+    private boolean awaitSurvivors() {
+        String primary = cluster.api().awaitSteady(TestCluster.GROUP, RESUME_TIMEOUT);
+        Set<String> lostHosts = roles.lostHosts(faults, primary);
+        return awaitMembers(lostHosts, group -> isHealthyExcept(group, lostHosts));
+    }
+
+    private void healEarly(String reason) throws IOException {
+        notes.add("the lasting faults were healed after all, because " + reason);
+        heal();
+    }
+
+    private void heal() throws IOException {
         for (Closeable repair : unhealed) {
             repair.close();
         }
@@ -274,8 +285,23 @@ final class EpisodeRunner {
 
     private boolean isRedundant(GroupView group) {
         return ArbiterApi.isRecovered(group, cluster.spec().members())
+                && (!cluster.spec().engine().isSql() || hasDefaultSyncReplicas(group))
                 && group.readiness() != null
                 && group.readiness().blocker().isEmpty();
+    }
+
+    /** True if the primary's server counts as many sync replicas as there are outside its site, or all if there are none. */
+    private static boolean hasDefaultSyncReplicas(GroupView group) {
+        MemberView primary = group.members().stream()
+                .filter(member -> member.name().equals(group.primary()))
+                .findFirst()
+                .orElseThrow();
+        int remote = (int) group.members().stream()
+                .filter(member -> !member.site().equals(primary.site()))
+                .count();
+        return Objects.equals(
+                primary.writes().syncReplicas(),
+                remote > 0 ? remote : group.members().size() - 1);
     }
 
     private static boolean isHealthyExcept(GroupView group, Set<String> lostHosts) {

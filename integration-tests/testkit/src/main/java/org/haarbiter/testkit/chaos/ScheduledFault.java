@@ -12,14 +12,17 @@ import org.haarbiter.testkit.cluster.EnumNames;
  * {@code power-off:site@0+never}.
  *
  * @param startMillis from the start of the episode
- * @param durationMillis the time until it is healed, or {@link #NEVER}
+ * @param durationMillis the time until it is healed, {@link #HOLD} or {@link #NEVER}
  */
 record ScheduledFault(Kind kind, Target target, long startMillis, long durationMillis) {
     static final long NEVER = -1;
 
+    /** The fault is healed once the group has recovered despite it. */
+    static final long HOLD = -2;
+
     private static final String SECONDS = "\\d{1,3}(?:\\.\\d{1,3})?";
     private static final Pattern TEXT =
-            Pattern.compile("([a-z-]+):([a-z0-9-]+)@(" + SECONDS + ")\\+(never|" + SECONDS + ")");
+            Pattern.compile("([a-z-]+):([a-z0-9-]+)@(" + SECONDS + ")\\+(never|hold|" + SECONDS + ")");
 
     /** What happens. The documentation's table of faults describes each. */
     enum Kind {
@@ -35,6 +38,7 @@ record ScheduledFault(Kind kind, Target target, long startMillis, long durationM
         DROP_OUTBOUND(1),
         CUT_MEMBERS(1),
         CUT_MASTERS(1),
+        CUT_LINK(3),
         PACKET_LOSS(1);
 
         /** Its relative frequency in random episodes. */
@@ -62,6 +66,7 @@ record ScheduledFault(Kind kind, Target target, long startMillis, long durationM
         boolean appliesTo(Target target) {
             return switch (this) {
                 case SWITCHOVER -> target == Target.PRIMARY;
+                case CUT_LINK -> target == Target.SITE;
                 case KILL_AGENT -> target.memberIndex >= 0;
                 case KILL, HANG, RESTART, PAUSE -> !target.isSite();
                 case POWER_OFF, ISOLATE, DROP_INBOUND, DROP_OUTBOUND, CUT_MEMBERS, CUT_MASTERS, PACKET_LOSS -> true;
@@ -78,7 +83,8 @@ record ScheduledFault(Kind kind, Target target, long startMillis, long durationM
         LEADER(-1),
         FOLLOWER(-1),
         SITE(-1),
-        OTHER_SITE(-1);
+        OTHER_SITE(-1),
+        THIRD_SITE(-1);
 
         /** The index among the members, with the primary first; -1 if the target is not a member. */
         final int memberIndex;
@@ -88,7 +94,7 @@ record ScheduledFault(Kind kind, Target target, long startMillis, long durationM
         }
 
         boolean isSite() {
-            return this == SITE || this == OTHER_SITE;
+            return this == SITE || this == OTHER_SITE || this == THIRD_SITE;
         }
     }
 
@@ -107,6 +113,11 @@ record ScheduledFault(Kind kind, Target target, long startMillis, long durationM
             throw new IllegalArgumentException(
                     "Only kill, hang, power-off and isolate may have the duration never, got " + label(kind) + ".");
         }
+        if (durationMillis == HOLD && !kind.isTotalFailure() && kind != Kind.CUT_LINK) {
+            throw new IllegalArgumentException(
+                    "Only kill, hang, power-off, isolate and cut-link may have the duration hold, got " + label(kind)
+                            + ".");
+        }
     }
 
     static ScheduledFault parse(String text) {
@@ -119,17 +130,31 @@ record ScheduledFault(Kind kind, Target target, long startMillis, long durationM
                 EnumNames.parse(Kind.class, parts.group(1)),
                 EnumNames.parse(Target.class, parts.group(2)),
                 millis(parts.group(3)),
-                parts.group(4).equals("never") ? NEVER : millis(parts.group(4)));
+                switch (parts.group(4)) {
+                    case "never" -> NEVER;
+                    case "hold" -> HOLD;
+                    default -> millis(parts.group(4));
+                });
     }
 
     boolean isPermanent() {
         return durationMillis == NEVER;
     }
 
+    /** True if the group must recover while the fault is in place. */
+    boolean isLasting() {
+        return durationMillis == NEVER || durationMillis == HOLD;
+    }
+
+    /** True if the other sites lose all contact with a site, or two sites with each other. */
+    boolean losesSite() {
+        return target.isSite() && (kind.isTotalFailure() || kind == Kind.CUT_LINK);
+    }
+
     @Override
     public String toString() {
         return label(kind) + ":" + label(target) + "@" + seconds(startMillis) + "+"
-                + (isPermanent() ? "never" : seconds(durationMillis));
+                + (isPermanent() ? "never" : isLasting() ? "hold" : seconds(durationMillis));
     }
 
     static String label(Enum<?> value) {

@@ -110,7 +110,7 @@ final class FaultContext {
     /** All hosts in the three sites, except those on the given side. */
     List<VirtualNetwork.Node> hostsExcept(List<VirtualNetwork.Node> side) {
         List<VirtualNetwork.Node> others = new ArrayList<>();
-        for (String site : List.of("north", "south", "west")) {
+        for (String site : TestTopology.SITES) {
             others.addAll(cluster.topology().siteHosts(site));
         }
         others.removeAll(side);

@@ -20,7 +20,7 @@ import java.util.List;
  * one-machine layout
  * @param embeddedDns true if the masters serve the zone and BIND is their secondary; false if they send dynamic updates
  * to BIND
- * @param memberSites the site of each server, {@code north} or {@code south}; if empty, the first half is in the north
+ * @param memberSites the site of each server, one of {@link TestTopology#SITES}; if empty, the first half is in the north
  * @param productDefaults true to omit the settings that make tests faster, such as no failover cooldown and MySQL's optional applier settings
  */
 public record TestClusterSpec(

@@ -16,12 +16,14 @@ public final class TestTopology {
     /** The sites in which clients can run. */
     public static final List<String> CLIENT_SITES = List.of("north", "south");
 
-    private static final List<String> MASTER_SITES = List.of("north", "south", "west");
+    /** All sites, in the order of their masters. */
+    public static final List<String> SITES = List.of("north", "south", "west");
 
     /** The host from which the test queries the masters. It is never partitioned. */
     private static final String CONTROL = "control";
 
-    private static final String DNS = "dns";
+    /** The host of the DNS server in the multi-site layout. */
+    public static final String DNS = "dns";
 
     private final TestClusterSpec spec;
     private final @Nullable VirtualNetwork network;
@@ -95,7 +97,7 @@ public final class TestTopology {
     }
 
     static String siteOfMaster(int number) {
-        return MASTER_SITES.get((number - 1) % MASTER_SITES.size());
+        return SITES.get((number - 1) % SITES.size());
     }
 
     /** The site of a member, given its number from 1. */
