@@ -93,7 +93,8 @@ class EvacuateTest {
     void invalidRequestMovesNothing() {
         HactlResult unknown = hactl("evacuate", "east", "--dry-run");
         assertThat(unknown.code()).isEqualTo(ExitCode.NOT_FOUND);
-        assertThat(unknown.err()).contains("no member of any group is in site 'east' (known: north, south)");
+        assertThat(unknown.err())
+                .contains("no master and no member of an adopted group is in site 'east' (known: north, south)");
         assertThat(hactl("evacuate", "north", "--yes").err()).contains("--reason: missing");
         assertThat(hactl("evacuate", "north", REASON).err()).contains("1 group(s) will leave site north.", "add --yes");
         assertThat(hactl("evacuate", "north", "--yes", "--parallel", "0", REASON)

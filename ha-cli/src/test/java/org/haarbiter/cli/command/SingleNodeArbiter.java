@@ -31,6 +31,7 @@ import org.haarbiter.common.api.MasterView;
 import org.haarbiter.common.api.MastersView;
 import org.haarbiter.common.api.PlanView;
 import org.haarbiter.common.api.ReportView;
+import org.haarbiter.common.api.SiteLossView;
 import org.haarbiter.common.api.SiteView;
 import org.haarbiter.common.api.StatusView;
 import org.haarbiter.common.api.TransitionView;
@@ -63,6 +64,7 @@ import org.haarbiter.master.admin.ConsoleSettings;
 import org.haarbiter.master.admin.GroupSummaryCache;
 import org.haarbiter.master.admin.MasterInfo;
 import org.haarbiter.master.admin.ReplicationHistory;
+import org.haarbiter.master.admin.SiteLossViewBuilder;
 import org.haarbiter.master.admin.SiteViewBuilder;
 import org.haarbiter.master.admin.Views;
 import org.haarbiter.master.codec.StateCodec;
@@ -214,6 +216,7 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
     volatile @Nullable HostPort otherLeader;
     volatile String dnsProblem = "";
     volatile boolean allMastersReachable;
+    volatile List<String> masterSites = List.of("", "", "");
     volatile String unreadableGroup = "";
     volatile @Nullable AdminCommand lastMastersCommand;
 
@@ -373,14 +376,23 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
                 List.of(
                         new MasterView(
                                 "m1",
+                                masterSites.get(0),
                                 "127.0.0.1:7100",
                                 "127.0.0.1:7200",
                                 address(),
                                 isLeader ? "leader" : "follower",
                                 ""),
-                        new MasterView("m2", "127.0.0.2:7100", "127.0.0.2:7200", "127.0.0.2:7300", "follower", ""),
+                        new MasterView(
+                                "m2",
+                                masterSites.get(1),
+                                "127.0.0.2:7100",
+                                "127.0.0.2:7200",
+                                "127.0.0.2:7300",
+                                "follower",
+                                ""),
                         new MasterView(
                                 "m3",
+                                masterSites.get(2),
                                 "127.0.0.3:7100",
                                 "127.0.0.3:7200",
                                 "127.0.0.3:7300",
@@ -489,7 +501,7 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
     @Override
     public CompletableFuture<SiteView> site(String name, boolean local) {
         return respond(local, () -> {
-            SiteViewBuilder.requireSite(state, name);
+            SiteViewBuilder.requireSite(state, masterSites, name);
             return SiteViewBuilder.build(
                     state,
                     name,
@@ -497,6 +509,17 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
                             .flatMap(group -> Stream.ofNullable(SiteViewBuilder.groupMove(
                                     arbiter, name, group, System.nanoTime(), System.currentTimeMillis())))
                             .toList());
+        });
+    }
+
+    @Override
+    public CompletableFuture<SiteLossView> siteLoss(String name) {
+        return respond(false, () -> {
+            SiteViewBuilder.requireSite(state, masterSites, name);
+            SiteLossViewBuilder builder = new SiteLossViewBuilder(name, masterInfo());
+            arbiter.groups()
+                    .forEach(group -> builder.add(arbiter, group, System.nanoTime(), System.currentTimeMillis()));
+            return builder.build();
         });
     }
 

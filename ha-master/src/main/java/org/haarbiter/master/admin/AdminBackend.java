@@ -15,6 +15,7 @@ import org.haarbiter.common.api.GroupView;
 import org.haarbiter.common.api.MastersView;
 import org.haarbiter.common.api.PlanView;
 import org.haarbiter.common.api.ReportView;
+import org.haarbiter.common.api.SiteLossView;
 import org.haarbiter.common.api.SiteView;
 import org.haarbiter.common.api.StatusView;
 import org.haarbiter.common.api.TransitionView;
@@ -51,8 +52,11 @@ public interface AdminBackend {
     /** The plan or the progress of an adoption or a release; fails as {@link #group} does. */
     CompletableFuture<TransitionView> transition(TransitionQuery query);
 
-    /** Returns one site; fails with {@link AdminException.Kind#NOT_FOUND} if the site has no members. */
+    /** Returns one site; fails with {@link AdminException.Kind#NOT_FOUND} if the site has no members and no masters. */
     CompletableFuture<SiteView> site(String name, boolean local);
+
+    /** Predicts what the loss of a site would do to every group; fails as {@link #site} does. */
+    CompletableFuture<SiteLossView> siteLoss(String name);
 
     /**
      * Returns the DNS records of the groups.

@@ -16,7 +16,6 @@ import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
-import org.haarbiter.master.core.state.Policy;
 import org.jspecify.annotations.Nullable;
 
 /** Describes which failures one group survives now, and what each would lose. */
@@ -98,7 +97,7 @@ final class GuaranteeDescriber {
         return new Guarantee(
                 failure,
                 true,
-                failoverLoss(adoptedGroup),
+                adoptedGroup.describeFailoverLoss(),
                 cooldown,
                 failover + (cooldown ? ", once the failover cooldown has ended." : ".") + durability);
     }
@@ -169,24 +168,6 @@ final class GuaranteeDescriber {
                 && adoptedGroup.policy().onNoSyncReplica() != NoSyncReplicaPolicy.DEGRADE;
     }
 
-    /** The data that an automatic failover may lose. */
-    private static String failoverLoss(Group adoptedGroup) {
-        Policy policy = adoptedGroup.policy();
-        List<String> limits = new ArrayList<>();
-        if (policy.maxLagMillis() > 0) {
-            limits.add(seconds(policy.maxLagMillis()));
-        }
-        if (policy.maxLagTransactions() > 0) {
-            limits.add(
-                    policy.maxLagTransactions() + " " + adoptedGroup.protocol().unit());
-        }
-        return switch (adoptedGroup.durability()) {
-            case LOSSLESS -> adoptedGroup.isLosslessByAcks() ? NOTHING : "writes that are not in the stream";
-            case BOUNDED -> "recent writes, up to " + String.join(" and ", limits);
-            case AVAILABLE -> "recent writes, without a limit";
-        };
-    }
-
     private String describeDurability(Group adoptedGroup) {
         String text = switch (adoptedGroup.durability()) {
             case LOSSLESS -> {
@@ -222,7 +203,7 @@ final class GuaranteeDescriber {
         return new Guarantee(
                 "Primary's agent fails",
                 survived,
-                survived ? failoverLoss(adoptedGroup) : "writes on the old primary, if split brain occurs",
+                survived ? adoptedGroup.describeFailoverLoss() : "writes on the old primary, if split brain occurs",
                 !survived,
                 Character.toUpperCase(protection.charAt(0)) + protection.substring(1) + ".");
     }

@@ -3,6 +3,8 @@ package org.haarbiter.master.admin;
 import java.util.Collections;
 import java.util.List;
 import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.function.Function;
 import org.haarbiter.common.api.DnsNamesView;
 import org.haarbiter.common.api.DnsView;
@@ -10,6 +12,7 @@ import org.haarbiter.common.api.MasterView;
 import org.haarbiter.common.api.MastersView;
 import org.haarbiter.common.api.WhyView;
 import org.haarbiter.common.model.Problem;
+import org.haarbiter.master.core.rules.MasterPlacement;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -45,6 +48,19 @@ public record MasterInfo(
         masters = List.copyOf(masters);
 
         fleetProblems = List.copyOf(fleetProblems);
+    }
+
+    /** The sites of the voters, and which of them this master cannot reach. */
+    MasterPlacement placement() {
+        TreeMap<String, String> sites = new TreeMap<>();
+        TreeSet<String> unreachable = new TreeSet<>();
+        for (MasterView master : masters) {
+            sites.put(master.name(), master.site());
+            if (master.state().equals("unreachable")) {
+                unreachable.add(master.name());
+            }
+        }
+        return new MasterPlacement(sites, unreachable);
     }
 
     /**

@@ -19,6 +19,7 @@ import org.haarbiter.common.api.GroupView;
 import org.haarbiter.common.api.MastersView;
 import org.haarbiter.common.api.PlanView;
 import org.haarbiter.common.api.ReportView;
+import org.haarbiter.common.api.SiteLossView;
 import org.haarbiter.common.api.SiteView;
 import org.haarbiter.common.api.StatusView;
 import org.haarbiter.common.api.TransitionView;
@@ -125,6 +126,11 @@ final class RouteTable {
                     "Returns a site and the groups that an evacuation or failback would move.",
                     (backend, call) -> backend.site(call.name(), call.flag(LOCAL)),
                     LOCAL),
+            view(
+                    "/v1/sites/{name}/loss",
+                    SiteLossView.class,
+                    "Returns what the loss of a site would do to the masters and to each group.",
+                    (backend, call) -> backend.siteLoss(call.name())),
             view(
                     "/v1/dns",
                     DnsView.class,

@@ -1,6 +1,7 @@
 package org.haarbiter.master.admin;
 
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
 import java.util.TreeMap;
@@ -29,14 +30,17 @@ public final class SiteViewBuilder {
     /**
      * Checks that a site exists. Thread-safe.
      *
+     * @param masterSites the sites of the masters; empty for one that has none
      * @throws AdminException of kind {@link AdminException.Kind#NOT_FOUND}
      */
-    public static void requireSite(ClusterState state, String name) throws AdminException {
+    public static void requireSite(ClusterState state, Collection<String> masterSites, String name)
+            throws AdminException {
         TreeSet<String> known = new TreeSet<>(state.sites().keySet());
         state.groups().values().forEach(group -> group.members().values().forEach(member -> known.add(member.site())));
+        masterSites.stream().filter(site -> !site.isEmpty()).forEach(known::add);
         if (!known.contains(name)) {
-            throw AdminException.notFound("no member of any group is in site '" + name + "' (known: "
-                    + (known.isEmpty() ? "none" : String.join(", ", known)) + ")");
+            throw AdminException.notFound("no master and no member of an adopted group is in site '" + name
+                    + "' (known: " + (known.isEmpty() ? "none" : String.join(", ", known)) + ")");
         }
     }
 

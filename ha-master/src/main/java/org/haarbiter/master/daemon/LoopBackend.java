@@ -33,6 +33,7 @@ import org.haarbiter.common.api.MasterView;
 import org.haarbiter.common.api.MastersView;
 import org.haarbiter.common.api.PlanView;
 import org.haarbiter.common.api.ReportView;
+import org.haarbiter.common.api.SiteLossView;
 import org.haarbiter.common.api.SiteSummary;
 import org.haarbiter.common.api.SiteView;
 import org.haarbiter.common.api.StatusView;
@@ -49,6 +50,7 @@ import org.haarbiter.master.admin.ChangeViewBuilder;
 import org.haarbiter.master.admin.GroupSummaryCache;
 import org.haarbiter.master.admin.MasterInfo;
 import org.haarbiter.master.admin.ReplicationHistory;
+import org.haarbiter.master.admin.SiteLossViewBuilder;
 import org.haarbiter.master.admin.SiteViewBuilder;
 import org.haarbiter.master.admin.Views;
 import org.haarbiter.master.audit.AuditHistory;
@@ -95,6 +97,7 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
     private final ReplicationHistory replicationHistory;
     private final FleetStatusCache<StatusView> fleetCache;
     private final ConcurrentHashMap<String, FleetStatusCache<SiteView>> siteCaches = new ConcurrentHashMap<>();
+    private final ConcurrentHashMap<String, FleetStatusCache<SiteLossView>> siteLossCaches = new ConcurrentHashMap<>();
 
     /** Runs the parts of fleet-wide views that do not need the arbiter. */
     private final ScheduledExecutorService viewExecutor =
@@ -341,7 +344,7 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
         return getCached(
                 local,
                 () -> callUnchecked(() -> {
-                    SiteViewBuilder.requireSite(node.loop().state(), name);
+                    requireSite(name);
                     return siteCaches
                             .computeIfAbsent(
                                     name,
@@ -349,6 +352,41 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
                                             node.loop(), term -> siteViewBuilder(site), viewExecutor))
                             .get();
                 }));
+    }
+
+    private void requireSite(String name) throws AdminException {
+        SiteViewBuilder.requireSite(
+                node.loop().state(), node.settings().quorum().sites().values(), name);
+    }
+
+    @Override
+    public CompletableFuture<SiteLossView> siteLoss(String name) {
+        return getCached(
+                false,
+                () -> callUnchecked(() -> {
+                    requireSite(name);
+                    return siteLossCaches
+                            .computeIfAbsent(
+                                    name,
+                                    site -> new FleetStatusCache<>(
+                                            node.loop(), term -> siteLossBuilder(site, term), viewExecutor))
+                            .get();
+                }));
+    }
+
+    private FleetStatusCache.Builder<SiteLossView> siteLossBuilder(String site, long term) {
+        SiteLossViewBuilder builder = new SiteLossViewBuilder(site, masterInfo(term));
+        return new FleetStatusCache.Builder<>() {
+            @Override
+            public void add(Arbiter arbiter, String group, long nowNanos, long timestampMillis) {
+                builder.add(arbiter, group, nowNanos, timestampMillis);
+            }
+
+            @Override
+            public SiteLossView build(Arbiter arbiter, long nowNanos, long timestampMillis) {
+                return builder.build();
+            }
+        };
     }
 
     private static FleetStatusCache.Builder<SiteView> siteViewBuilder(String site) {
@@ -591,6 +629,7 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
                     member.equals(settings.self().raft()) || node.log().isConnected(member);
             masters.add(new MasterView(
                     name,
+                    addresses == null ? "" : addresses.site(),
                     member.toString(),
                     addresses == null ? "" : addresses.agents().toString(),
                     addresses == null ? "" : addresses.admin().toString(),

@@ -13,8 +13,8 @@ import org.junit.jupiter.api.Test;
 class MastersViewTest {
     private static List<Problem> problems(int count) {
         List<MasterView> masters = IntStream.rangeClosed(1, count)
-                .mapToObj(n ->
-                        new MasterView("m" + n, "10.0.0." + n + ":7101", "", "", n == 1 ? "leader" : "follower", ""))
+                .mapToObj(n -> new MasterView(
+                        "m" + n, "", "10.0.0." + n + ":7101", "", "", n == 1 ? "leader" : "follower", ""))
                 .toList();
         return Views.masters(new MasterInfo(
                         "test",

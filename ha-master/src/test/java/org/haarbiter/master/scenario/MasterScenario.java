@@ -958,7 +958,7 @@ final class MasterScenario {
                 1,
                 1,
                 hosts.stream()
-                        .map(host -> new MasterView(host, host + ":7101", "", "", "follower", ""))
+                        .map(host -> new MasterView(host, "", host + ":7101", "", "", "follower", ""))
                         .toList(),
                 new MastersView.Timestamps(0, 0),
                 MasterInfo.Zone.NONE,

@@ -7,6 +7,7 @@ import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import org.haarbiter.common.model.ClusterNode;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MemberReport;
@@ -103,6 +104,37 @@ public record GroupSnapshot(
     private static final long ATTACHING_NANOS = Nanos.ofMillis(200);
 
     private static final long MIN_HEARTBEAT_GAP_NANOS = Nanos.ofMillis(300);
+
+    /** This snapshot as if the last heartbeats of these members were long overdue. It is for forecasts, never for a decision. */
+    public GroupSnapshot withSilent(Predicate<String> members) {
+        long arrivedNanos = nowNanos - 4 * Nanos.ofMillis(settings.heartbeatTimeoutMillis()) - MIN_HEARTBEAT_GAP_NANOS;
+        TreeMap<String, ReceivedReport> aged = new TreeMap<>(reports);
+        aged.replaceAll((member, lastReport) -> members.test(member) ? lastReport.arrivedAt(arrivedNanos) : lastReport);
+        return new GroupSnapshot(
+                name,
+                group,
+                state,
+                aged,
+                unconnected,
+                activeClusters,
+                positions,
+                maxGapNanos,
+                epochs,
+                observedPrimary,
+                inPriorityOrder,
+                otherSwitches,
+                failovers,
+                queuedSwitches,
+                queuedReason,
+                suspectedPartition,
+                primaryLostWithLeader,
+                snapshotOf,
+                observations,
+                leadership,
+                settings,
+                nowNanos,
+                timestampMillis);
+    }
 
     /** An operator's registration of the group; null if there is none or the group is adopted. */
     public @Nullable RegisteredGroup registered() {

@@ -116,6 +116,10 @@ public record ReceivedReport(
                 .orElse(null);
     }
 
+    ReceivedReport arrivedAt(long nanos) {
+        return new ReceivedReport(report, received, applied, purged, since, nanos, probedNanos, data);
+    }
+
     /** Combines a new report with the previous one. */
     public static ReceivedReport next(
             @Nullable ReceivedReport previous, MemberReport report, long arrivedNanos, long probedNanos) {

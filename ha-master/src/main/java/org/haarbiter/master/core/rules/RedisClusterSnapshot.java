@@ -83,11 +83,21 @@ record RedisClusterSnapshot(GroupSnapshot own, int primaries, List<GroupSnapshot
      */
     @Nullable
     String majorityBlocker(Predicate<GroupSnapshot> cannotVote) {
-        long voters = primaries
-                - 1
-                - others.stream()
+        return majorityBlocker(1
+                + others.stream()
                         .filter(other -> other.adopted().phase() instanceof Phase.Drilling || cannotVote.test(other))
-                        .count();
+                        .count());
+    }
+
+    /** Why the primaries would be no majority without the lost ones, which may include this shard's; null if they may be one. */
+    @Nullable
+    String majorityBlockerWithout(Predicate<GroupSnapshot> isLost) {
+        return majorityBlocker(
+                (isLost.test(own) ? 1 : 0) + others.stream().filter(isLost).count());
+    }
+
+    private @Nullable String majorityBlocker(long absent) {
+        long voters = primaries - absent;
         int required = primaries / 2 + 1;
         return primaries == 0 || voters >= required
                 ? null

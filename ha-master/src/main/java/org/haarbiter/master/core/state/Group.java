@@ -3,6 +3,7 @@ package org.haarbiter.master.core.state;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.SortedSet;
@@ -163,6 +164,22 @@ public record Group(
     /** True if the group is lossless through acks, rather than through a stream that is applied to its end. */
     public boolean isLosslessByAcks() {
         return durability() == Durability.LOSSLESS && !protocol.streamed();
+    }
+
+    /** The confirmed writes that an automatic failover may lose, as a noun phrase for operators. */
+    public String describeFailoverLoss() {
+        List<String> limits = new ArrayList<>();
+        if (policy.maxLagMillis() > 0) {
+            limits.add(String.format(Locale.ROOT, "%.1f s", policy.maxLagMillis() / 1e3));
+        }
+        if (policy.maxLagTransactions() > 0) {
+            limits.add(policy.maxLagTransactions() + " " + protocol.unit());
+        }
+        return switch (durability()) {
+            case LOSSLESS -> isLosslessByAcks() ? "nothing" : "writes that are not in the stream";
+            case BOUNDED -> "recent writes, up to " + String.join(" and ", limits);
+            case AVAILABLE -> "recent writes, without a limit";
+        };
     }
 
     /** True if the primary confirms no write to a client before replicas have it. */
