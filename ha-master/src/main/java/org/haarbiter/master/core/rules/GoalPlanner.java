@@ -427,6 +427,11 @@ public final class GoalPlanner {
             Map<String, ReceivedReport> reports,
             PositionHistory history,
             RuleSettings settings) {
+        if (primary.report().waitingMillis() >= MAX_LAG_MILLIS) {
+            // The server counts the connection of a lost replica until that times out, so its count would undo the
+            // log's decision.
+            return group.requiredAcks();
+        }
         int desired = group.desiredAcks();
         int syncReplicas = primary.report().syncReplicas();
         if (primary.report().requiredAcks() < desired) {
@@ -466,6 +471,9 @@ public final class GoalPlanner {
                     && replica.ackRole() == AckRole.SYNC
                     && lastReport.report().state() == ServerState.RUNNING
                     && lastReport.report().receiving()
+                    // A replica that is cut off lacks nothing while commits wait for it.
+                    && (!group.protocol().gtidBased()
+                            || lastReport.report().sourceLastSeenMillis() < settings.heartbeatTimeoutMillis())
                     && primary.arrivedNanos() - lastReport.arrivedNanos()
                             < Nanos.ofMillis(settings.heartbeatTimeoutMillis())
                     && isRecent(lastReport.received(), primary, history, settings)) {
