@@ -6,7 +6,8 @@ import org.haarbiter.common.model.HostPort;
  * A request to replicate from a source.
  *
  * @param source the server to replicate from
- * @param sendsAcks true if the replica must acknowledge what it receives
+ * @param sendsAcks true if the replica must acknowledge what it receives. If false, a MySQL or MariaDB replica sends no ack once the request
+ *     has succeeded
  * @param reconnect true if an existing connection must be replaced, because the source's host name has moved or the TLS options have changed
  */
 public record FollowRequest(HostPort source, boolean sendsAcks, boolean reconnect) {

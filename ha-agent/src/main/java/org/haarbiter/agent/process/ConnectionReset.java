@@ -9,6 +9,8 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.BitSet;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
@@ -48,8 +50,10 @@ public final class ConnectionReset implements AutoCloseable {
     private static final int REQUEST_BYTES = HEADER_BYTES + 56;
     private static final int ID_BYTES = 48;
     private static final int INODE_OFFSET = 68;
+    private static final int RETRANSMISSIONS_OFFSET = 3;
     private static final int INET_DIAG_SKV6ONLY = 11;
     private static final int LISTEN_STATE = 10;
+    private static final int ESTABLISHED_STATE = 1;
     private static final int SYN_SENT_STATE = 2;
 
     /** The TCP states in which a client may be waiting at the other end: established, syn-recv, fin-wait 1 and 2, close-wait. */
@@ -232,6 +236,37 @@ public final class ConnectionReset implements AutoCloseable {
             return false;
         }
         return !covering.isEmpty() && !covering.contains(true);
+    }
+
+    /**
+     * The remote ports of the server's clients whose hosts have left at least this many consecutive retransmissions or window probes
+     * unanswered. A port that another client uses too is omitted, unless that one is as silent. Needs no capability; empty if the kernel has no
+     * socket diagnostics.
+     */
+    public synchronized Set<Integer> unresponsiveClientPorts(int retransmissions) {
+        if (fd < 0) {
+            return Set.of();
+        }
+        Set<Integer> unresponsive = new HashSet<>();
+        BitSet responsive = new BitSet();
+        IntConsumer collector = offset -> {
+            int clientPort = (inBytes.get(offset + 6) & 0xff) << 8 | (inBytes.get(offset + 7) & 0xff);
+            if ((inBytes.get(offset + RETRANSMISSIONS_OFFSET) & 0xff) >= retransmissions) {
+                unresponsive.add(clientPort);
+            } else {
+                responsive.set(clientPort);
+            }
+        };
+        try {
+            discardResponses();
+            dump(AF_INET, 1 << ESTABLISHED_STATE, port, 0, collector);
+            dump(AF_INET6, 1 << ESTABLISHED_STATE, port, 0, collector);
+        } catch (LastErrorException e) {
+            LOG.warn("cannot list the connections on port {}: {}", port, LibC.describe(e));
+            return Set.of();
+        }
+        unresponsive.removeIf(responsive::get);
+        return unresponsive;
     }
 
     private boolean isIpv6Only(int messageOffset) {

@@ -279,6 +279,7 @@ final class AgentScenario {
                 + (report.detail().isEmpty() ? "" : " (" + report.detail() + ")")
                 + (report.writable() ? ", possibly writable" : "")
                 + (report.receiving() ? ", receiving" : "")
+                + (report.agentStatus().acksDisabled() ? ", acks disabled" : "")
                 + (report.writableEpoch() == 0 ? "" : ", writable at epoch " + report.writableEpoch())
                 + (report.sealedEpoch() == 0 ? "" : ", sealed at epoch " + report.sealedEpoch())
                 + (report.fencedEpoch() == 0 ? "" : ", fenced at epoch " + report.fencedEpoch())

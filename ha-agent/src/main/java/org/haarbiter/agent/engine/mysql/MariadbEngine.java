@@ -213,7 +213,7 @@ public final class MariadbEngine extends SqlEngine {
                 + "SHOW GLOBAL STATUS WHERE Variable_name IN ('Rpl_semi_sync_master_status',"
                 + "'Rpl_semi_sync_master_clients','Rpl_semi_sync_master_wait_sessions','Rpl_semi_sync_master_yes_tx',"
                 + "'Rpl_semi_sync_master_no_times','" + CANCELLED_COMMITS + "','Binlog_bytes_written',"
-                + "'Slave_received_heartbeats','Threads_connected',"
+                + "'Rpl_semi_sync_slave_status','Slave_received_heartbeats','Threads_connected',"
                 + "'Connection_errors_max_connections');" + LOG_STATE_SQL;
     }
 
@@ -273,6 +273,7 @@ public final class MariadbEngine extends SqlEngine {
                         : "",
                 new ReplicaStatus.SemiSyncState(
                         settings.text(0, "REPLICA_ENABLED").equals("1"),
+                        counters.variable("Rpl_semi_sync_slave_status").equals("ON"),
                         sourceEnabled,
                         (int) counters.number("Rpl_semi_sync_master_clients", -1),
                         waitsForAcks ? 1 : 0,
@@ -958,7 +959,7 @@ public final class MariadbEngine extends SqlEngine {
             results = commands.run(operation, readOnlySql, deadline);
             status = observer.updateReplication(results, 2);
         }
-        String semiSyncSql = status.semiSync().replicaEnabled() != request.sendsAcks()
+        String semiSyncSql = !status.matchesAcks(request.sendsAcks())
                 ? "SET GLOBAL rpl_semi_sync_slave_enabled=" + (request.sendsAcks() ? 1 : 0) + ";"
                 : "";
         try {
@@ -1099,6 +1100,12 @@ public final class MariadbEngine extends SqlEngine {
                 LOG.warn("{}: cannot change the channel's options: {}", operation, e.getMessage());
                 commands.run(operation, semiSyncSql + "START SLAVE", deadline);
             }
+        } else if (sameSource && status.keepsApplierStopped(request.sendsAcks())) {
+            commands.run(operation, semiSyncSql + "DO 0", deadline);
+            if (!reconnectWithoutAcks(request.source(), operation, deadline)) {
+                stopReceiver(operation, deadline);
+                commands.run(operation, "START SLAVE IO_THREAD", deadline);
+            }
         } else if (sameSource) {
             boolean stopped = status.receiver() == ReplicaStatus.ReceiverState.STOPPED;
             boolean restart = request.reconnect() || !semiSyncSql.isEmpty();
@@ -1113,6 +1120,26 @@ public final class MariadbEngine extends SqlEngine {
         } else {
             repoint(request.source(), status, positions, semiSyncSql, operation, deadline);
         }
+    }
+
+    /**
+     * Resets the receiver's connection, so that it reconnects and reads the semi-sync setting again. With the applier stopped, a restart of the
+     * receiver would discard the relay log, and acknowledged transactions would be missing until they are fetched again.
+     *
+     * @return false if the receiver may still send acks
+     */
+    private boolean reconnectWithoutAcks(HostPort source, String operation, long deadline) throws EngineException {
+        if (local.resetOutgoing(source.port(), local.process()) <= 0) {
+            return false;
+        }
+        long halfDeadline = System.nanoTime() + (deadline - System.nanoTime()) / 2;
+        while (observer.queryReplication(operation, deadline).maySendAcks()) {
+            if (System.nanoTime() - halfDeadline >= 0) {
+                return false;
+            }
+            LockSupport.parkNanos(QUERY_WAIT_NANOS);
+        }
+        return true;
     }
 
     // Errant transactions and rebuilds.

@@ -73,6 +73,7 @@ public final class MysqlEngine extends SqlEngine {
     private static final String DEFAULT_CHANNEL = " FOR CHANNEL ''";
 
     private static final String STOP_RECEIVER = "STOP REPLICA IO_THREAD" + DEFAULT_CHANNEL;
+    private static final String START_RECEIVER = "START REPLICA IO_THREAD" + DEFAULT_CHANNEL;
     private static final String START_APPLIER = "START REPLICA SQL_THREAD" + DEFAULT_CHANNEL;
     private static final String START_REPLICA = "START REPLICA" + DEFAULT_CHANNEL;
     private static final String STOP_REPLICA = "STOP REPLICA" + DEFAULT_CHANNEL;
@@ -189,7 +190,7 @@ public final class MysqlEngine extends SqlEngine {
                 + (loaded.replicaLoaded() ? ", @@global.rpl_semi_sync_replica_enabled AS REPLICA_ENABLED" : "")
                 + ";SHOW GLOBAL STATUS WHERE Variable_name IN ('Rpl_semi_sync_source_status',"
                 + "'Rpl_semi_sync_source_clients','Rpl_semi_sync_source_wait_sessions','Rpl_semi_sync_source_yes_tx',"
-                + "'Rpl_semi_sync_source_no_times',"
+                + "'Rpl_semi_sync_source_no_times','Rpl_semi_sync_replica_status',"
                 + "'Threads_connected','Connection_errors_max_connections')";
         return loaded.translate(sql);
     }
@@ -235,6 +236,8 @@ public final class MysqlEngine extends SqlEngine {
                         : "",
                 new ReplicaStatus.SemiSyncState(
                         settings.text(0, "REPLICA_ENABLED").equals("1"),
+                        counters.variable(plugins.translate("Rpl_semi_sync_replica_status"))
+                                .equals("ON"),
                         sourceEnabled,
                         plugins.sourceLoaded()
                                 ? (int) counters.number(plugins.translate("Rpl_semi_sync_source_clients"), -1)
@@ -716,7 +719,7 @@ public final class MysqlEngine extends SqlEngine {
         }
         evictor.awaitPendingStatement(operation, deadline);
         ReplicaStatus status = setReadOnly(operation, deadline);
-        String semiSyncSql = plugins.replicaLoaded() && status.semiSync().replicaEnabled() != request.sendsAcks()
+        String semiSyncSql = plugins.replicaLoaded() && !status.matchesAcks(request.sendsAcks())
                 ? plugins.translate("SET GLOBAL rpl_semi_sync_replica_enabled=") + (request.sendsAcks() ? 1 : 0) + ";"
                 : "";
         boolean configured = request.source().equals(status.source()) && hasOptions(operation, deadline);
@@ -737,7 +740,8 @@ public final class MysqlEngine extends SqlEngine {
                                     || !status.applierRunning()
                             ? START_REPLICA + ";"
                             : ""
-                    : semiSyncSql + STOP_RECEIVER + ";" + START_REPLICA + ";";
+                    : semiSyncSql + STOP_RECEIVER + ";"
+                            + (status.keepsApplierStopped(request.sendsAcks()) ? START_RECEIVER : START_REPLICA) + ";";
             commands.run(operation, startSql + ALLOW_READS, deadline);
         } else {
             repoint(request.source(), status, semiSyncSql, operation, deadline);

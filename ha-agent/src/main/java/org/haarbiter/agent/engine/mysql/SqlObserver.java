@@ -324,7 +324,7 @@ final class SqlObserver implements AutoCloseable {
                         probe.waitingCommits(),
                         queries.cancelledUpTo(),
                         status == null ? ReplicaConnections.UNKNOWN : replicaReader.last()),
-                status != null && status.semiSync().replicaEnabled(),
+                status != null && status.maySendAcks(),
                 problems,
                 new ObservedData(
                         DataValidity.VALID,

@@ -15,6 +15,7 @@ import java.sql.SQLException;
 import java.sql.Statement;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
@@ -64,6 +65,7 @@ import org.haarbiter.common.settings.Credentials;
 import org.haarbiter.common.tls.TestCa;
 import org.haarbiter.common.tls.TlsDirectory;
 import org.haarbiter.common.tls.TlsSettings;
+import org.haarbiter.system.RootPrivileges;
 import org.haarbiter.testkit.MariadbServer;
 import org.haarbiter.testkit.MysqlServer;
 import org.haarbiter.testkit.Polling;
@@ -71,6 +73,7 @@ import org.haarbiter.testkit.ReplicatedGroup;
 import org.haarbiter.testkit.ServerSpec;
 import org.haarbiter.testkit.SqlServer;
 import org.haarbiter.testkit.TestAccount;
+import org.haarbiter.testkit.VirtualNetwork;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -319,6 +322,120 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         Polling.await("the replica has a new connection", EngineNode.TIMEOUT)
                 .until(() -> Long.parseLong(source.queryAsRoot(newestDumpThread)) > before);
         replica.await("replication", obs -> obs.receiving() && obs.sendsAcks());
+    }
+
+    /** The agent tells the leader that a replica's acks are off as soon as such a request has succeeded. */
+    @Test
+    void followSwitchesAcksAndKeepsTheRelayLog() throws Exception {
+        startLosslessGroup(2);
+        EngineNode<SqlServer> primary = nodes.get(0);
+        EngineNode<SqlServer> replica = nodes.get(1);
+        String setting =
+                "SET GLOBAL " + semiSyncSetting().replace("source", "replica").replace("master", "slave");
+        // The applier is busy, here because it waits for a lock.
+        try (Connection lockHolder = replica.server.connectAsRoot();
+                Statement statement = lockHolder.createStatement()) {
+            statement.execute("LOCK TABLES app.writes READ");
+            primary.write(1);
+            replica.engine.follow(new FollowRequest(primary.server.address(), false), EngineNode.TIMEOUT);
+            CompletableFuture<Void> unused =
+                    CompletableFuture.runAsync(() -> execute(primary, "INSERT INTO app.writes VALUES (2)"));
+            primary.await("a commit without an ack", obs -> obs.waitingMillis() > 200 && obs.syncReplicas() == 0);
+            replica.engine.follow(new FollowRequest(primary.server.address(), true), EngineNode.TIMEOUT);
+            // The replica has received the commit, and may not acknowledge it later. The next ack covers it.
+            primary.await("a sync replica", obs -> obs.syncReplicas() == 1);
+            primary.engine.releaseCommits(replica.probe().received(), EngineNode.TIMEOUT);
+            primary.await("the commit", obs -> rows(primary).contains(2L));
+            assertThat(rows(replica)).isEmpty();
+            statement.execute("UNLOCK TABLES");
+        }
+
+        // As after an attempt that has changed the setting, but has not restarted the receiver.
+        replica.server.executeAsRoot(setting + "=0");
+        assertThat(replica.probe().sendsAcks()).isTrue();
+        replica.engine.follow(new FollowRequest(primary.server.address(), false), EngineNode.TIMEOUT);
+        assertThat(replica.probe().sendsAcks()).isFalse();
+        primary.await("no sync replica", obs -> obs.syncReplicas() == 0);
+        replica.server.executeAsRoot(setting + "=1");
+        replica.engine.follow(new FollowRequest(primary.server.address(), true), EngineNode.TIMEOUT);
+        primary.await("a sync replica", obs -> obs.syncReplicas() == 1);
+        awaitRow(replica, 2);
+
+        // As in a backup.
+        replica.server.executeAsRoot("STOP REPLICA SQL_THREAD");
+        primary.write(3);
+        boolean keepsRelayLog = replica.server instanceof MysqlServer
+                || !hasProblem(replica.probe(), ProblemCode.CONNECTION_RESET_UNAVAILABLE);
+        Path relayLog = replica.server.dataDir().resolve(replicaStatus(replica.server, "Relay_Log_File"));
+        byte[] received = Files.readAllBytes(relayLog);
+        replica.engine.follow(new FollowRequest(primary.server.address(), false), EngineNode.TIMEOUT);
+        Observation async = replica.await("receiving", Observation::receiving);
+        assertThat(async.sendsAcks()).isFalse();
+        assertThat(async.applying()).isFalse();
+        primary.await("no sync replica", obs -> obs.syncReplicas() == 0);
+        if (keepsRelayLog) {
+            // The header has a flag that changes when the file is closed.
+            assertThat(Files.readAllBytes(relayLog))
+                    .containsSequence(Arrays.copyOfRange(received, 100, received.length));
+        }
+        replica.server.executeAsRoot(startApplierSql());
+        awaitRow(replica, 3);
+    }
+
+    /** The other replica's server is frozen, but its host responds. No commit may succeed without an ack when the last thread goes. */
+    @Test
+    void primaryStopsCountingOnlyReplicasWhoseHostsAreGone() throws Exception {
+        RootPrivileges.assumeNetworkNamespaces();
+        try (VirtualNetwork network = VirtualNetwork.open(List.of("primary", "lost", "frozen"))) {
+            List<ServerSpec> specs = new ArrayList<>();
+            for (VirtualNetwork.Node host : network.hosts()) {
+                specs.add(ServerSpec.of(host.name(), new HostPort(host.address(), 24_316), specs.size() + 1, workDir)
+                        .withHost(host));
+            }
+            ReplicatedGroup<SqlServer> group = ReplicatedGroup.start(specs, this::newServer);
+            resources.add(group);
+            for (SqlServer server : group.servers()) {
+                nodes.add(network.host(server.name()).call(() -> newNode(server, TestAccount.AGENT.password())));
+                nodes.get(nodes.size() - 1).awaitState(ServerState.RUNNING);
+            }
+            EngineNode<SqlServer> primary = nodes.get(0);
+            primary.engine.promote(new PromoteRequest(1, "", 1), () -> true, EngineNode.TIMEOUT);
+            for (EngineNode<SqlServer> replica : nodes.subList(1, 3)) {
+                replica.engine.follow(new FollowRequest(primary.server.address(), true), EngineNode.TIMEOUT);
+            }
+            primary.await("two sync replicas", obs -> obs.syncReplicas() == 2);
+            execute(primary, "INSERT INTO app.writes VALUES (1)");
+
+            network.host("frozen").signalAll("STOP");
+            long start = System.nanoTime();
+            network.cut(network.host("lost"));
+            primary.await("one sync replica", obs -> obs.syncReplicas() == 1);
+            printDuration("an idle primary stops counting a lost host", start, System.nanoTime());
+            assertThat(primary.await(
+                                    "its connection",
+                                    obs -> obs.ackStatus()
+                                                    .replicas()
+                                                    .connections()
+                                                    .size()
+                                            == 1)
+                            .ackStatus()
+                            .replicas()
+                            .toString())
+                    .contains(network.host("frozen").address());
+
+            network.cut(network.host("frozen"));
+            CompletableFuture<Void> unused =
+                    CompletableFuture.runAsync(() -> execute(primary, "INSERT INTO app.writes VALUES (2)"));
+            long waitedMillis = primary.await("no sync replica", obs -> obs.syncReplicas() == 0)
+                    .waitingMillis();
+            Observation waiting = primary.await("a further wait", obs -> obs.waitingMillis() > waitedMillis + 200);
+            assertThat(waiting.requiredAcks()).isEqualTo(1);
+            assertThat(waiting.ackStatus().cancelledUpTo()).isEmpty();
+            assertThat(rows(primary)).containsExactly(1L);
+
+            network.healAll();
+            primary.await("the commit", obs -> rows(primary).contains(2L));
+        }
     }
 
     static boolean hasProblem(Observation obs, ProblemCode code) {

@@ -141,6 +141,18 @@ public enum SqlDialect {
         };
     }
 
+    /** The query for the binary log dump threads: the connection ID, and the client's address as {@code HOST:PORT}. */
+    public String dumpThreadsSql() {
+        return switch (this) {
+            // The process list would need the PROCESS privilege.
+            case MYSQL ->
+                "SELECT t.PROCESSLIST_ID, CONCAT(s.IP, ':', s.PORT) FROM performance_schema.threads t"
+                        + " JOIN performance_schema.socket_instances s USING (THREAD_ID)"
+                        + " WHERE t.PROCESSLIST_COMMAND LIKE 'Binlog Dump%'";
+            case MARIADB -> "SELECT ID, HOST FROM information_schema.PROCESSLIST WHERE COMMAND='Binlog Dump'";
+        };
+    }
+
     /**
      * The query for the number of statements that wait for the global read lock (WAITING) and the session that holds it (HOLDER).
      * MariaDB does not show the holder, and yields 0.

@@ -37,9 +37,6 @@ public final class ReplicaConnectionReader {
     /** Counts before and after the list: the lower count excludes a replica that connects or disconnects in between. */
     private static final String MARIADB_SQL = MARIADB_COUNT + ";SHOW SLAVE HOSTS;" + MARIADB_COUNT;
 
-    private static final String MARIADB_DUMP_THREADS =
-            "SELECT HOST FROM information_schema.PROCESSLIST WHERE COMMAND='Binlog Dump'";
-
     private final SqlDialect dialect;
 
     /** For MariaDB: the hosts of the binlog consumers that have not registered as replicas. */
@@ -148,10 +145,10 @@ public final class ReplicaConnectionReader {
         // change.
         if (syncReplicas > registered.size() || intervalNanos == PROCESS_LIST_INTERVAL_NANOS) {
             QueryResult threads =
-                    connection.run(server, MARIADB_DUMP_THREADS, deadline).get(0);
+                    connection.run(server, dialect.dumpThreadsSql(), deadline).get(0);
             unregistered.clear();
             for (int i = 0; i < threads.size(); i++) {
-                unregistered.add(threads.text(i, 0).replaceFirst(":\\d+$", ""));
+                unregistered.add(threads.text(i, 1).replaceFirst(":\\d+$", ""));
             }
             // One thread for each replica: a host may run both a replica and a binlog consumer.
             for (int i = 0; i < registered.size(); i++) {

@@ -33,7 +33,8 @@ public record ReplicaStatus(
     /**
      * The server's semi-sync state, as a replica and as a source.
      *
-     * @param replicaEnabled true if this server sends acks while its receiver runs
+     * @param replicaEnabled true if a receiver that starts now sends acks
+     * @param replicaActive true if the running receiver was started with acks; meaningless while it is stopped
      * @param sourceEnabled true if semi-sync is enabled for this server's commits
      * @param syncReplicas the connected semi-sync replicas; -1 if the plugin is missing
      * @param requiredAcks how many acks a commit waits for without a timeout; also 0 if {@code SemiSyncDriftDetector}
@@ -44,6 +45,7 @@ public record ReplicaStatus(
      */
     public record SemiSyncState(
             boolean replicaEnabled,
+            boolean replicaActive,
             boolean sourceEnabled,
             int syncReplicas,
             int requiredAcks,
@@ -81,6 +83,25 @@ public record ReplicaStatus(
                 activityMarker,
                 semiSync,
                 connections);
+    }
+
+    /** True if the receiver sends acks, or will after its next start. */
+    public boolean maySendAcks() {
+        return !matchesAcks(false);
+    }
+
+    /** True if both the setting and the receiver, unless it is stopped, have this value. The setting does not affect a running receiver. */
+    public boolean matchesAcks(boolean sendsAcks) {
+        return semiSync.replicaEnabled() == sendsAcks
+                && (receiver == ReceiverState.STOPPED || semiSync.replicaActive() == sendsAcks);
+    }
+
+    /**
+     * True if a request turns off the acks of a replica that receives but does not apply. That is how it leaves the sync set, and it must not
+     * start an applier that a backup has stopped.
+     */
+    public boolean keepsApplierStopped(boolean sendsAcks) {
+        return !sendsAcks && maySendAcks() && receiver != ReceiverState.STOPPED && !applierRunning;
     }
 
     /** True if received changes are being applied without error, or if there is no source. */

@@ -22,6 +22,7 @@ public final class StallResolver implements AutoCloseable {
     private final BlockedWriteResolver writeResolver;
     private final BlockedCloneResolver cloneResolver;
     private final GlobalLockDetector lockDetector;
+    private final DeadDumpThreadKiller dumpThreadKiller;
 
     /** Resolves a stuck binary log dump thread; null for MySQL, which does not have that bug. */
     private final @Nullable StuckDumpThreadResolver dumpThreadResolver;
@@ -36,6 +37,7 @@ public final class StallResolver implements AutoCloseable {
         this.cloneResolver = new BlockedCloneResolver(
                 local.settings(), local.dialect(), local.connectionReset(), writeResolver, driftDetector);
         this.lockDetector = new GlobalLockDetector(local.dialect().globalLockSql());
+        this.dumpThreadKiller = new DeadDumpThreadKiller(local);
         this.dumpThreadResolver = local.dialect() == SqlDialect.MARIADB
                 ? new StuckDumpThreadResolver(local.settings(), local.channelTls())
                 : null;
@@ -94,6 +96,7 @@ public final class StallResolver implements AutoCloseable {
         if (local.isAdopted()) {
             writeResolver.check(connection, server, applied, status, deadline);
             cloneResolver.check(connection, server, status, waitingMillis, deadline);
+            dumpThreadKiller.check(connection, server, status, deadline);
         }
         lockDetector.check(connection, server, applied, status.semiSync().waitingCommits() > 0, deadline);
         ProblemCollector.addIfAny(problems, writeResolver.problem(status));

@@ -37,7 +37,7 @@ class LagEstimatorTest {
                         "",
                         position(received),
                         "beats " + heartbeats,
-                        new ReplicaStatus.SemiSyncState(false, false, 0, 0, waiting, acknowledged, 0),
+                        new ReplicaStatus.SemiSyncState(false, false, false, 0, 0, waiting, acknowledged, 0),
                         new ReplicaStatus.Connections(1, 100, 0)),
                 position(applied),
                 millis * 1_000_000);
