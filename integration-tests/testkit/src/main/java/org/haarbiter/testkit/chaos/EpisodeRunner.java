@@ -7,9 +7,11 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.SortedSet;
+import java.util.TreeMap;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutionException;
@@ -23,6 +25,7 @@ import java.util.stream.Collectors;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.GroupView;
 import org.haarbiter.common.api.MemberView;
+import org.haarbiter.common.api.SiteLossView.GroupForecast;
 import org.haarbiter.common.api.SwitchView;
 import org.haarbiter.common.api.WhyView;
 import org.haarbiter.common.model.Problem;
@@ -38,6 +41,7 @@ import org.haarbiter.testkit.cluster.ArbiterApi;
 import org.haarbiter.testkit.cluster.RunVerifier;
 import org.haarbiter.testkit.cluster.SiteClients;
 import org.haarbiter.testkit.cluster.TestCluster;
+import org.haarbiter.testkit.cluster.TestTopology;
 import org.jspecify.annotations.Nullable;
 
 /** Runs one episode on a healthy cluster. From the first fault to the verdict it sends no command, apart from a scheduled switchover. */
@@ -53,6 +57,9 @@ final class EpisodeRunner {
     /** Longer than a lease, during which a doomed primary still writes and a stale report still looks healthy. */
     private static final Duration SETTLING_TIME = Duration.ofSeconds(4);
 
+    /** After this time without a new fault, the group has adapted to the earlier ones. */
+    private static final long INCIDENT_GAP_MILLIS = 30_000;
+
     private static final Duration POLL_INTERVAL = Duration.ofMillis(250);
     private static final int WARM_UP_WRITES = 20;
 
@@ -64,12 +71,21 @@ final class EpisodeRunner {
     private final List<ScheduledFault> faults;
     private final boolean automaticRebuilds;
     private final GroupView before;
-    private final List<WhyView.Guarantee> guarantees;
+    private final Map<String, GroupForecast> forecasts = new TreeMap<>();
     private final EpisodeRoles roles;
     private final Timeline timeline = new Timeline();
     private final List<Violation> violations = new ArrayList<>();
     private final List<String> notes = new CopyOnWriteArrayList<>();
     private final List<Closeable> unhealed = new CopyOnWriteArrayList<>();
+
+    /** As of the start of the last incident. */
+    private volatile List<WhyView.Guarantee> guarantees;
+
+    /** The faults to which the guarantees apply. */
+    private volatile List<ScheduledFault> incident;
+
+    /** When the first fault was healed or the second began, on the wall clock. */
+    private final AtomicLong firstFaultAloneUntilMillis = new AtomicLong(Long.MAX_VALUE);
 
     /**
      * The outcome of an episode.
@@ -109,10 +125,22 @@ final class EpisodeRunner {
                         group -> isRedundant(group)
                                 && group.guarantees().peers().size()
                                         == cluster.spec().members() - 1);
-        this.guarantees = Objects.requireNonNull(cluster.api().why(TestCluster.GROUP), "no leader responds")
-                .guarantees();
+        this.guarantees = readGuarantees();
+        this.incident = faults;
         this.roles =
                 EpisodeRoles.of(cluster, before.primary(), cluster.masters().awaitLeader(START_TIMEOUT));
+        for (String site : TestTopology.SITES) {
+            forecasts.put(
+                    site,
+                    Objects.requireNonNull(cluster.api().siteLoss(site), "no leader responds")
+                            .groups()
+                            .get(0));
+        }
+    }
+
+    private List<WhyView.Guarantee> readGuarantees() {
+        return Objects.requireNonNull(cluster.api().why(TestCluster.GROUP), "no leader responds")
+                .guarantees();
     }
 
     /** The options that recreate this episode's roles in a new cluster, whose first member is the primary. */
@@ -139,6 +167,11 @@ final class EpisodeRunner {
         RunVerifier verifier = new RunVerifier(cluster, clients, before);
         GroupView after = cluster.api().group(TestCluster.GROUP);
         List<SwitchView> switches = verifier.switches();
+        if (faults.get(0).losesSite() && !isLastingSiteLoss()) {
+            List<String> promoted = promotedBefore(firstFaultAloneUntilMillis.get());
+            String site = lostSite(promoted);
+            ForecastChecks.checkBeginning(site, forecast(site), promoted).ifPresent(violations::add);
+        }
         Set<Long> stored = clients.acks().stream().map(Acknowledgement::id).collect(Collectors.toSet());
         try {
             stored = checkData(verifier, after, clients, counter, firstId);
@@ -171,6 +204,7 @@ final class EpisodeRunner {
                         "\n\n",
                         roles.toString(),
                         "guarantees before: " + guarantees,
+                        "forecasts: " + forecasts,
                         String.join("\n", clients.failures()),
                         String.valueOf(after),
                         String.valueOf(cluster.api().why(TestCluster.GROUP))),
@@ -196,9 +230,14 @@ final class EpisodeRunner {
     private ScheduledFault inject(ScheduledFault fault) throws IOException, InterruptedException {
         List<String> hosts = roles.hosts(fault.target());
         Thread.sleep(fault.startMillis());
+        if (faults.indexOf(fault) > 0) {
+            firstFaultAloneUntilMillis.accumulateAndGet(System.currentTimeMillis(), Math::min);
+            beginIncident(faults.indexOf(fault));
+        }
         Runnable ended = timeline.beginFault(ScheduledFault.label(fault.kind()) + " " + String.join(", ", hosts));
         Closeable injected = chaos.inject(fault, roles, notes::add);
         Closeable repair = () -> {
+            firstFaultAloneUntilMillis.accumulateAndGet(System.currentTimeMillis(), Math::min);
             injected.close();
             ended.run();
         };
@@ -211,21 +250,100 @@ final class EpisodeRunner {
         return fault;
     }
 
+    /** Reads the guarantees again before a fault that comes long after the others, unless those have changed the roles. */
+    private synchronized void beginIncident(int index) {
+        if (faults.get(index).startMillis() - faults.get(index - 1).startMillis() >= INCIDENT_GAP_MILLIS
+                && roles.keepsQuorum(faults)) {
+            GroupView group = cluster.api().group(TestCluster.GROUP);
+            if (group != null && group.epoch() == before.epoch()) {
+                guarantees = readGuarantees();
+                incident = faults.subList(index, faults.size());
+            }
+        }
+    }
+
+    private boolean isLastingSiteLoss() {
+        return faults.size() == 1 && faults.get(0).losesSite() && faults.get(0).isLasting();
+    }
+
+    private GroupForecast forecast(String site) {
+        return Objects.requireNonNull(forecasts.get(site));
+    }
+
+    /** The site that the first fault has taken from the group. */
+    private String lostSite(List<String> promoted) {
+        return roles.lostSite(faults.get(0), promoted.isEmpty() ? before.primary() : promoted.get(promoted.size() - 1))
+                .name();
+    }
+
+    /** The members that became writable in this episode before a time on the wall clock, in order. */
+    private List<String> promotedBefore(long millis) {
+        return cluster.api().switches(TestCluster.GROUP).stream()
+                .filter(view -> view.epoch() > before.epoch()
+                        && view.outcome().equals("completed")
+                        && view.durationMillis() != null
+                        && view.startedAtMillis() + view.durationMillis() < millis)
+                .sorted(Comparator.comparingLong(SwitchView::epoch))
+                .map(SwitchView::to)
+                .toList();
+    }
+
+    /** True if the arbiter has said that writes resume although the lasting faults stay. */
+    private boolean isRecoveryPromised() {
+        // Either side of a cut link may be given up.
+        return isLastingSiteLoss()
+                ? roles.members().stream()
+                        .noneMatch(member -> forecast(
+                                        roles.lostSite(faults.get(0), member).name())
+                                .outcome()
+                                .equals("stops"))
+                : roles.promisesWrites(guarantees, incident);
+    }
+
+    /** Compares the group with the forecast, while the site is still lost. */
+    private void checkForecast(boolean writable) {
+        List<String> promoted = promotedBefore(Long.MAX_VALUE);
+        String site = lostSite(promoted);
+        GroupView group = Objects.requireNonNull(cluster.api().group(TestCluster.GROUP), "no leader responds");
+        notes.add(ForecastChecks.describe(site, forecast(site)));
+        ForecastChecks.checkOutcome(site, forecast(site), promoted, writable ? acks(group, site) : "")
+                .ifPresent(violations::add);
+    }
+
+    /** Who acknowledges commits, in the terms of {@link GroupForecast#acks}. */
+    private String acks(GroupView group, String lostSite) {
+        if (!cluster.spec().engine().isSql() || group.guarantees().requiredAcks() == 0) {
+            return "none";
+        }
+        String primarySite = cluster.servers().siteOf(cluster.database(group.primary()));
+        return group.members().stream()
+                        .anyMatch(
+                                m -> !m.site().equals(primarySite) && !m.site().equals(lostSite))
+                ? "remote"
+                : "local";
+    }
+
     private void awaitRecovery(SiteClients clients) throws IOException {
         if (!unhealed.isEmpty()) {
-            boolean promised = roles.promisesWrites(guarantees, faults) || faults.size() == 1;
-            if (writesResume(clients, promised ? RESUME_TIMEOUT : UNPROMISED_RESUME_TIMEOUT)) {
-                if (!roles.keepsQuorum(faults)) {
-                    healEarly("only a leader can show the audit log");
-                } else if (!awaitSurvivors() || faults.stream().anyMatch(ScheduledFault::isPermanent)) {
-                    return;
-                }
+            boolean promised = isRecoveryPromised();
+            boolean resumed = writesResume(clients, promised ? RESUME_TIMEOUT : UNPROMISED_RESUME_TIMEOUT);
+            boolean survived = resumed && roles.keepsQuorum(faults) && awaitSurvivors();
+            if (isLastingSiteLoss() && (resumed || promised)) {
+                checkForecast(resumed);
             } else if (promised) {
+                notes.add("predicted: writes resume");
+            }
+            if (promised && !resumed) {
                 violations.add(new Violation(
-                        Kind.STUCK, "hactl why promised that writes would resume, but they did not. " + diagnosis()));
+                        Kind.STUCK,
+                        "the arbiter predicted that writes would resume, but they did not. " + diagnosis()));
                 healEarly("the data must be checked");
-            } else {
-                healEarly("writes did not resume, which hactl why had not promised either");
+            } else if (!resumed) {
+                healEarly("writes did not resume, which the arbiter had not predicted either");
+            } else if (!roles.keepsQuorum(faults)) {
+                healEarly("only a leader can show the audit log");
+            } else if (!survived || faults.stream().anyMatch(ScheduledFault::isPermanent)) {
+                return;
             }
             heal();
         }
@@ -243,9 +361,11 @@ final class EpisodeRunner {
 
     /** Waits until the members that the lasting faults have spared are healthy. */
     private boolean awaitSurvivors() {
-        String primary = cluster.api().awaitSteady(TestCluster.GROUP, RESUME_TIMEOUT);
-        Set<String> lostHosts = roles.lostHosts(faults, primary);
-        return awaitMembers(lostHosts, group -> isHealthyExcept(group, lostHosts));
+        GroupView current = Objects.requireNonNull(cluster.api().group(TestCluster.GROUP), "no leader responds");
+        Set<String> lostHosts = roles.lostHosts(faults, current.primary());
+        // A leader on the far side of a cut link does not see a group that continues with a peer lease.
+        return lostHosts.contains(cluster.masters().awaitLeader(RESUME_TIMEOUT))
+                || awaitMembers(lostHosts, group -> isHealthyExcept(group, lostHosts));
     }
 
     private void healEarly(String reason) throws IOException {

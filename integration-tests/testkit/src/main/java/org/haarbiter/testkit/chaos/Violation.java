@@ -11,6 +11,7 @@ record Violation(Kind kind, String message) {
         STALE_READ,
         DIVERGED,
         FALSE_CLAIM,
+        MISPREDICTED,
         STUCK,
         DEGRADED,
         CRASHED,

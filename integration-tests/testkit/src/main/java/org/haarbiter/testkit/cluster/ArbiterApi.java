@@ -25,6 +25,7 @@ import org.haarbiter.common.api.EventView;
 import org.haarbiter.common.api.GroupView;
 import org.haarbiter.common.api.MastersView;
 import org.haarbiter.common.api.MemberView;
+import org.haarbiter.common.api.SiteLossView;
 import org.haarbiter.common.api.StatusView;
 import org.haarbiter.common.api.SwitchView;
 import org.haarbiter.common.api.WhyView;
@@ -93,6 +94,11 @@ public final class ArbiterApi {
     /** Returns what {@code hactl why} shows, or null as {@link #group} does. */
     public @Nullable WhyView why(String group) {
         return queryLeader(groupPath(group) + "/why", WhyView.class);
+    }
+
+    /** Returns what {@code hactl plan --lose-site} shows, or null as {@link #group} does. */
+    public @Nullable SiteLossView siteLoss(String site) {
+        return queryLeader("/v1/sites/" + site + "/loss", SiteLossView.class);
     }
 
     private static String groupPath(String name) {

@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.stream.Stream;
 import org.haarbiter.common.api.WhyView.Guarantee;
 import org.haarbiter.testkit.chaos.EpisodeGenerator.Episode;
+import org.haarbiter.testkit.chaos.EpisodeRoles.Site;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -25,8 +26,9 @@ class EpisodesTest {
         assertThat(faults).extracting(ScheduledFault::target).contains(ScheduledFault.Target.values());
         assertThat(faults)
                 .anyMatch(ScheduledFault::isPermanent)
+                .anyMatch(fault -> fault.durationMillis() == ScheduledFault.HOLD)
                 .allMatch(fault -> ScheduledFault.parse(fault.toString()).equals(fault));
-        assertThat(draw(1).stream().map(Episode::sites).distinct()).hasSize(2 + 3 + 4);
+        assertThat(draw(1).stream().map(Episode::sites).distinct()).hasSize(2 + 3 + 4 + 3);
     }
 
     @ParameterizedTest
@@ -34,7 +36,8 @@ class EpisodesTest {
         "kill:primary, KIND:TARGET",
         "kill:site@0+1, got site",
         "restart:leader@0+2, must be 0",
-        "pause:primary@0+never, got pause"
+        "pause:primary@0+never, got pause",
+        "pause:primary@0+hold, got pause"
     })
     void invalidFaultIsRejected(String text, String message) {
         assertThatIllegalArgumentException()
@@ -56,7 +59,12 @@ class EpisodesTest {
     })
     void promiseComesFromTheRowThatCoversTheFaults(String faults, boolean promised) {
         EpisodeRoles roles = new EpisodeRoles(
-                List.of("a", "b", "c"), List.of("m1", "m2", "m3"), List.of("a", "b", "m1"), List.of("c", "m2"));
+                List.of("a", "b", "c"),
+                List.of("m1", "m2", "m3"),
+                List.of(
+                        new Site("north", List.of("a", "b", "m1")),
+                        new Site("south", List.of("c", "m2")),
+                        new Site("west", List.of("m3"))));
         List<Guarantee> guarantees = Stream.of(
                         "Primary fails", "Replica fails", "Primary and a replica fail", "Masters lose quorum")
                 .map(failure -> new Guarantee(failure, !failure.contains(" and "), "", false, ""))
@@ -70,6 +78,8 @@ class EpisodesTest {
     }
 
     private static List<Episode> draw(long seed) {
-        return Stream.generate(new EpisodeGenerator(seed, List.of())).limit(500).toList();
+        return Stream.generate(new EpisodeGenerator(seed, List.of()))
+                .limit(1_000)
+                .toList();
     }
 }
