@@ -22,6 +22,7 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
        scripts/bench.sh redis-cluster [--runs N]
        scripts/bench.sh site [--groups N] [--profile fast|normal|wan] [--json]
        scripts/bench.sh site --return [--groups N] [--profile fast|normal|wan]
+       scripts/bench.sh survive [--engine mysql|mariadb] [--delays 0,2,30] [--seconds N] [--leader-site north|south|west]
        scripts/bench.sh fleet [--groups N] [--masters 1|3] [--seconds N] [--runs N] [--watchers N] [--json] [FLEET OPTION]...
        scripts/bench.sh mass-failure [--groups N] [--fault join,upgrade,kills,site] [--masters 1|3] [--sentinel] [FLEET OPTION]...
        scripts/bench.sh growth [--groups 1,10,100,1000,2500] [--runs N] [--chart FILE] [FLEET OPTION]...
@@ -81,6 +82,10 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
              with it. Prints the write outages of JedisCluster and Lettuce, and the ratio of their medians.
   site       Fails a site that holds the leader and the primaries of N groups (default 50), and prints each group's write outage.
              The servers are in memory; agents, connections, masters and DNS are real.
+  survive    Prints the commit latency and throughput of asynchronous replication, survive host and survive site, each for 10 s
+             (--seconds), with these round-trip times in ms between the sites. Then cuts the power of the primary's site, north, and
+             prints the outage; by default the leader is in the west. Exits with 1 if the group fails over before that, or loses a
+             write. Needs root.
   fleet      Runs masters with N groups (default 1,000) of 4 fake members that send real heartbeats. Prints each master's memory and
              CPU time, and the duration of hactl status and hactl group list.
   mass-failure
@@ -241,6 +246,12 @@ case $command in
     "$home/scripts/install-servers.sh" mariadb bind >&2
     build
     run_java benchmarks org.haarbiter.bench.SiteLossBench "$@"
+    ;;
+  survive)
+    need_build_tools
+    "$home/scripts/install-servers.sh" mysql mariadb bind >&2
+    build
+    run_java benchmarks org.haarbiter.bench.SurviveBench "$@"
     ;;
   mass-failure)
     need_build_tools

@@ -149,6 +149,7 @@ public final class VirtualNetwork implements AutoCloseable {
     private final AtomicInteger faultTables = new AtomicInteger();
     private final Map<String, Node> nodes = new LinkedHashMap<>();
     private final Map<Node, DelayedLink> delayed = new LinkedHashMap<>();
+    private final List<DelayedLink> siteLinks = new ArrayList<>();
     private final Thread cleaner = new Thread(this::removeQuietly, "virtual-network-cleanup");
 
     private VirtualNetwork(String switchNamespace) {
@@ -287,11 +288,16 @@ public final class VirtualNetwork implements AutoCloseable {
         return new ArrayList<>(nodes.values());
     }
 
+    /** Drops all traffic to and from these hosts, at the same moment. */
+    public void cutAll(List<Node> hosts) throws IOException {
+        hosts.forEach(this::requireNotDelayed);
+        String ports = hosts.stream().map(host -> host.port).collect(Collectors.joining(", ", "{ ", " }"));
+        applyRules("add element bridge testkit from " + ports + "\nadd element bridge testkit to " + ports + "\n");
+    }
+
     /** Drops all traffic to and from the host. */
     public void cut(Node host) throws IOException {
-        requireNotDelayed(host);
-        applyRules("add element bridge testkit from { " + host.port + " }\nadd element bridge testkit to { " + host.port
-                + " }\n");
+        cutAll(List.of(host));
     }
 
     /** Drops the host's outbound traffic. Inbound traffic is unaffected. */
@@ -308,6 +314,7 @@ public final class VirtualNetwork implements AutoCloseable {
 
     /** Drops traffic between the two hosts, in both directions. */
     public void cut(Node first, Node second) throws IOException {
+        requireOneBridge();
         requireNotDelayed(first);
         requireNotDelayed(second);
         applyRules("add element bridge testkit pairs { " + first.port + " . " + second.port + ", " + second.port + " . "
@@ -325,6 +332,7 @@ public final class VirtualNetwork implements AutoCloseable {
     }
 
     private String dropRules(List<Node> senders, List<Node> receivers) {
+        requireOneBridge();
         StringBuilder rules = new StringBuilder();
         for (Node sender : senders) {
             for (Node receiver : receivers) {
@@ -361,6 +369,7 @@ public final class VirtualNetwork implements AutoCloseable {
     }
 
     private String portSet(List<Node> hosts) {
+        requireOneBridge();
         hosts.forEach(this::requireNotDelayed);
         return hosts.stream().map(host -> host.port).collect(Collectors.joining(", ", "{ ", " }"));
     }
@@ -381,6 +390,7 @@ public final class VirtualNetwork implements AutoCloseable {
      */
     public void delay(Node host, Duration delay, Duration jitter) throws IOException {
         synchronized (this) {
+            requireOneBridge();
             if (delayed.containsKey(host)) {
                 throw new IllegalStateException(host + " is delayed already (heal it first)");
             }
@@ -397,6 +407,63 @@ public final class VirtualNetwork implements AutoCloseable {
             appendLine(script, ip, "-n", switchNamespace, "link set", host.port, "nomaster");
             appendLine(script, ip, "-n", switchNamespace, "link set", far, "master bridge");
             Shell.run(List.of("sh"), script.toString());
+        }
+    }
+
+    /**
+     * Delays the traffic between any two of these sites by the given time each way, until the network is closed. Other hosts count as part of the
+     * first site. Afterwards hosts can be {@linkplain #cutAll cut off}, but not partitioned from particular others.
+     */
+    public synchronized void delayBetween(List<List<Node>> sites, Duration delay) throws IOException {
+        requireOneBridge();
+        sites.forEach(site -> site.forEach(this::requireNotDelayed));
+        List<String> bridges = new ArrayList<>(List.of("bridge"));
+        StringBuilder links = new StringBuilder("set -e\n");
+        StringBuilder moves = new StringBuilder();
+        List<String> trunks = new ArrayList<>();
+        for (int site = 1; site < sites.size(); site++) {
+            bridges.add("bridge" + site);
+            appendLine(links, ip, "-n", switchNamespace, "link add", bridges.get(site), "up type bridge");
+            for (int other = 0; other < site; other++) {
+                trunks.add(addTrunk(links, bridges.get(site), site + "to" + other));
+                trunks.add(addTrunk(links, bridges.get(other), other + "to" + site));
+            }
+            for (Node node : sites.get(site)) {
+                appendLine(moves, "link set", node.port, "master", bridges.get(site));
+            }
+        }
+        Shell.run(List.of("sh"), links.toString());
+        for (int i = 0; i < trunks.size(); i += 2) {
+            siteLinks.add(join(trunks.get(i), trunks.get(i + 1), delay, Duration.ZERO));
+        }
+        // One process moves all ports, because a site is cut in two until its last host has moved.
+        Shell.run(List.of(ip, "-n", switchNamespace, "-batch", "-"), moves.toString());
+    }
+
+    /** Adds a port for the link to another site, and returns its far end. Isolated ports forward nothing to each other, which prevents loops. */
+    private String addTrunk(StringBuilder script, String bridge, String name) {
+        appendLine(
+                script,
+                ip,
+                "-n",
+                switchNamespace,
+                "link add",
+                "trunk" + name,
+                "master",
+                bridge,
+                "type veth peer name",
+                "line" + name);
+        appendLine(script, ip, "-n", switchNamespace, "link set", "trunk" + name, "type bridge_slave isolated on");
+        appendLine(script, ip, "-n", switchNamespace, "link set", "trunk" + name, "up");
+        appendLine(script, ip, "-n", switchNamespace, "link set", "line" + name, "up");
+        return "line" + name;
+    }
+
+    /** A rule for a pair of hosts matches only frames that enter and leave by the same bridge. */
+    private synchronized void requireOneBridge() {
+        if (!siteLinks.isEmpty()) {
+            throw new IllegalStateException(
+                    "The traffic between the sites is delayed, so hosts can only be cut off entirely.");
         }
     }
 
@@ -485,6 +552,7 @@ public final class VirtualNetwork implements AutoCloseable {
         for (Node node : nodes.values()) {
             removeDelay(node);
         }
+        siteLinks.forEach(DelayedLink::close);
         removeAll();
         Runtime.getRuntime().removeShutdownHook(cleaner);
     }

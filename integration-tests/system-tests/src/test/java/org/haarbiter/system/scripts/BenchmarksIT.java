@@ -32,6 +32,7 @@ class BenchmarksIT {
                 "redis-cluster --runs 1",
                 "site --groups 1",
                 "site --return --groups 1",
+                "survive --engine mariadb --delays 30 --seconds 1",
                 "fleet --groups 1 --seconds 1 --runs 1",
                 "mass-failure --groups 40",
                 "mass-failure --sentinel --groups 40 --fault kills",
@@ -46,7 +47,7 @@ class BenchmarksIT {
     @ParameterizedTest
     @MethodSource("commands")
     void runs(String command, @TempDir(cleanup = CleanupMode.ON_SUCCESS) Path workDir) throws Exception {
-        if (command.matches("(peers|faults|cancel-window|site --return) .*")) {
+        if (command.matches("(peers|faults|cancel-window|survive|site --return) .*")) {
             RootPrivileges.assumeNetworkNamespaces();
         }
         ScriptRunner.run(

@@ -118,6 +118,31 @@ class VirtualNetworkIT {
     }
 
     @Test
+    void everyTwoSitesHaveADelayedLink() throws Exception {
+        try (VirtualNetwork network = VirtualNetwork.open(List.of("a", "b", "c"))) {
+            List<VirtualNetwork.Node> hosts = network.hosts();
+            Duration delay = Duration.ofMillis(20);
+            network.delayBetween(hosts.stream().map(List::of).toList(), delay);
+            for (int i = 0; i < hosts.size(); i++) {
+                VirtualNetwork.Node host = hosts.get(i);
+                ExecutorService threads = Executors.newCachedThreadPool(host.threadFactory("responder"));
+                try (ServerSocket server = listen(host)) {
+                    threads.execute(() -> respond(server));
+                    long start = System.nanoTime();
+                    assertThat(request(hosts.get((i + 1) % hosts.size()), host)).isEqualTo(42);
+                    // The TCP handshake and the response take four one-way trips.
+                    assertThat(Duration.ofNanos(System.nanoTime() - start)).isGreaterThan(delay.multipliedBy(4));
+                } finally {
+                    threads.shutdownNow();
+                }
+            }
+            assertThatThrownBy(() -> network.cut(hosts.get(0), hosts.get(1))).hasMessageContaining("is delayed");
+            network.cutAll(hosts.subList(1, 3));
+            assertThatThrownBy(() -> request(hosts.get(0), hosts.get(2))).isInstanceOf(SocketTimeoutException.class);
+        }
+    }
+
+    @Test
     void delayedHostRespondsLateButCompletely() throws Exception {
         try (VirtualNetwork network = VirtualNetwork.open(List.of("a", "b"))) {
             VirtualNetwork.Node a = network.host("a");
