@@ -171,12 +171,10 @@ public final class FaultsBench implements Callable<Integer> {
     }
 
     /**
-     * The test cluster specification for an engine. Only MySQL gets three replicas. A lossless MariaDB failover must
-     * seal all replicas, so with three of them a site loss would always block it. A Redis write with {@code WAIT 1} is
-     * likewise safe only if all replicas are reachable.
+     * The test cluster specification for an engine. Redis gets only two replicas, because a write with {@code WAIT 1} is safe only if all are reachable.
      */
     public static TestClusterSpec clusterSpec(TestClusterSpec.Engine targetEngine, Path workDir, String profile) {
-        int members = targetEngine == TestClusterSpec.Engine.MYSQL ? 4 : 3;
+        int members = targetEngine.isSql() ? 4 : 3;
         return new TestClusterSpec(
                 targetEngine,
                 members,

@@ -31,7 +31,7 @@ class FaultsIT {
     @ParameterizedTest
     @CsvSource({
         "MYSQL, partition-site freeze-agent",
-        "MARIADB, drop-primary-outbound drop-primary-inbound",
+        "MARIADB, partition-site drop-primary-outbound drop-primary-inbound",
         "REDIS, freeze-primary partition-primary kill-primary-during-resync restart-primary-empty kill-primary-and-replica kill-leader-and-primary"
     })
     void groupRecoversFromFaultsWithoutInvariantViolations(TestClusterSpec.Engine engine, String scenarios)

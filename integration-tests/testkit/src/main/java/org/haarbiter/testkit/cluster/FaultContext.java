@@ -117,16 +117,6 @@ final class FaultContext {
         return others;
     }
 
-    /** True if the group's durability allows a promotion with the given number of sealed replicas: see {@code docs/explanation/guarantees.md}. */
-    boolean canPromote(int sealedReplicas) {
-        if (!cluster.spec().engine().isSql()) {
-            return true;
-        }
-        int replicas = cluster.spec().members() - 1;
-        int requiredAcks = cluster.spec().engine() == TestClusterSpec.Engine.MYSQL ? (replicas + 1) / 2 : 1;
-        return sealedReplicas >= replicas - requiredAcks + 1;
-    }
-
     /** Sleeps for the given time, typically while a fault is active. */
     static void sleep(long millis) {
         sleepUntil(System.nanoTime() + millis * 1_000_000L);

@@ -58,7 +58,8 @@ public final class FaultScenarios {
                             "kill-primary-and-replica",
                             2,
                             FaultScenarios::killPrimaryAndReplica,
-                            s -> s.canPromote(s.replicas().size() - 1) ? SWITCH : EITHER,
+                            // If the failover needs that replica, it waits for its restart.
+                            s -> SWITCH,
                             "the primary's server is killed, and a replica's within 100 ms")
                     .withAckingReplicaLoss(),
             FaultScenario.of(
@@ -153,9 +154,7 @@ public final class FaultScenarios {
                                 List<VirtualNetwork.Node> side = s.primarySiteWithLeader();
                                 return partition(s, side, s.hostsExcept(side));
                             },
-                            // With too few reachable replicas to prove it lossless, the failover waits. A primary that
-                            // had to be killed is promoted again in a new epoch.
-                            s -> s.canPromote(replicasInOtherSites(s)) ? SWITCH : EITHER,
+                            s -> SWITCH,
                             "the servers and clients of the primary's site, with the leader, are partitioned from the others")
                     .withAckingReplicaLoss(),
             FaultScenario.of(
@@ -616,12 +615,5 @@ public final class FaultScenarios {
                 process.start();
             }
         };
-    }
-
-    private static int replicasInOtherSites(FaultContext context) {
-        List<VirtualNetwork.Node> side = context.primarySiteWithLeader();
-        return (int) context.replicas().stream()
-                .filter(r -> !side.contains(context.host(r)))
-                .count();
     }
 }
