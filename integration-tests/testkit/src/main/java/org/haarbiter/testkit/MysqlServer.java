@@ -28,7 +28,7 @@ public final class MysqlServer extends ChildSqlServer {
             + "GRANT ALL ON app.* TO 'app'@'%';\n";
 
     /**
-     * The performance_schema size variables that are set to 0. Only the replication and lock tables are needed, and
+     * The performance_schema size variables that are set to 0. Only the replication, lock and socket tables are needed, and
      * this cuts memory use from 180 MB to 2 MB.
      */
     private static final List<String> ZEROED_SIZES = List.of(
@@ -48,14 +48,12 @@ public final class MysqlServer extends ChildSqlServer {
             "max_cond_instances",
             "max_file_instances",
             "max_table_instances",
-            "max_socket_instances",
             "max_mutex_classes",
             "max_rwlock_classes",
             "max_cond_classes",
             "max_file_classes",
             "max_memory_classes",
             "max_statement_classes",
-            "max_socket_classes",
             "max_index_stat",
             "max_table_lock_stat",
             "max_table_handles",
