@@ -44,6 +44,7 @@ import org.haarbiter.agent.engine.mysql.workarounds.LocalGtidSkipper;
 import org.haarbiter.agent.engine.mysql.workarounds.MariadbRelayLogRecovery;
 import org.haarbiter.agent.engine.mysql.workarounds.MariadbScheduler;
 import org.haarbiter.agent.engine.mysql.workarounds.ServerIdReplacer;
+import org.haarbiter.agent.engine.mysql.workarounds.TableRebuildKiller;
 import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
@@ -85,7 +86,6 @@ public final class MariadbEngine extends SqlEngine {
     private static final String ALLOW_WRITES = "SET GLOBAL read_only=0";
 
     private static final int NOT_CONFIGURED = 1200;
-    private static final int NO_SUCH_QUERY = 1957;
 
     /** The error for a missing or corrupt replication metadata file, or a relay log that it refers to. */
     private static final int MASTER_INFO_ERROR = 1201;
@@ -117,6 +117,11 @@ public final class MariadbEngine extends SqlEngine {
      * thread only.
      */
     private ApplierStallDetector repointStallDetector = new ApplierStallDetector();
+
+    private final TableRebuildKiller tableRebuilds = new TableRebuildKiller(commands);
+
+    /** True if the last {@link #stopApplier} timed out, so that its statement may still be waiting. Command thread only. */
+    private boolean applierStopPending;
 
     private final MariadbDelay.ReceiverControl receiverControl = this::stopReceiver;
     private final MariadbRelayLogRecovery relayRecovery = new MariadbRelayLogRecovery();
@@ -686,7 +691,7 @@ public final class MariadbEngine extends SqlEngine {
                     "rotating the binary log",
                     (replicasAttached ? "DO 0" : NEW_BINARY_LOG) + ";" + POSITIONS_SQL,
                     deadline);
-            awaitApplied(positions.get(1), request.targetPosition(), new ApplierStallDetector(), deadline);
+            awaitApplied(positions.get(1), request.targetPosition(), new ApplierStallDetector(), false, deadline);
         }
         if (isReceiving(status)) {
             enableWritesThenStop(request, leaseValid, deadline);
@@ -737,17 +742,15 @@ public final class MariadbEngine extends SqlEngine {
      * source resends the remainder.
      *
      * @param newSource true if the source changes. Its commits may wait for this replica, so readers that block the
-     *     applier are disconnected
+     *     applier are disconnected, and a table rebuild is not awaited
      */
-    private QueryResult awaitAppliedOrStall(QueryResult positions, String target, boolean newSource, long deadline)
+    private void awaitAppliedOrStall(QueryResult positions, String target, boolean newSource, long deadline)
             throws EngineException {
         long halfDeadline = System.nanoTime() + (deadline - System.nanoTime()) / 2;
         try {
-            QueryResult applied =
-                    awaitApplied(positions, target, newSource ? repointStallDetector : null, halfDeadline);
+            awaitApplied(positions, target, newSource ? repointStallDetector : null, newSource, halfDeadline);
             repointStallDetector = new ApplierStallDetector();
             stuckAt = "";
-            return applied;
         } catch (EngineException e) {
             QueryResult latest = commands.run("reading the applied position", POSITIONS_SQL, deadline)
                     .get(0);
@@ -757,7 +760,6 @@ public final class MariadbEngine extends SqlEngine {
                 throw e;
             }
             LOG.warn("{}; discarding the remainder, which the source will resend", e.getMessage());
-            return latest;
         }
     }
 
@@ -765,10 +767,15 @@ public final class MariadbEngine extends SqlEngine {
      * Waits until the server has applied everything up to the position.
      *
      * @param positions a recent result of {@link #POSITIONS_SQL}
+     * @param untilTableRebuild true to return early if the applier is rebuilding a table, which may take hours
      * @return the current result of that query
      */
     private QueryResult awaitApplied(
-            QueryResult positions, String target, @Nullable ApplierStallDetector stallDetector, long deadline)
+            QueryResult positions,
+            String target,
+            @Nullable ApplierStallDetector stallDetector,
+            boolean untilTableRebuild,
+            long deadline)
             throws EngineException {
         String operation = "applying everything up to " + target;
         boolean polled = false;
@@ -802,6 +809,9 @@ public final class MariadbEngine extends SqlEngine {
                     throw new EngineException(operation
                             + ": the applier thread is stopped, so the relay log is lost; applied so far: "
                             + positions.text(0, 0));
+                }
+                if (untilTableRebuild && !delayRemoved && tableRebuilds.isRebuilding(deadline)) {
+                    return positions;
                 }
                 if (stallDetector != null && stallDetector.isStalled(positions.text(0, 0), System.nanoTime())) {
                     evictor.disconnectReaders(deadline);
@@ -867,7 +877,7 @@ public final class MariadbEngine extends SqlEngine {
         try {
             commands.tryRun("KILL QUERY ID " + results.get(0).text(0, 0), deadline);
         } catch (MysqlException e) {
-            if (e.code() != NO_SUCH_QUERY) {
+            if (e.code() != MysqlException.NO_SUCH_QUERY) {
                 throw commands.failure(operation, e);
             }
             return;
@@ -926,6 +936,11 @@ public final class MariadbEngine extends SqlEngine {
         long deadline = System.nanoTime() + timeout.toNanos();
         String operation = "replicating from " + request.source();
         rebuilds.requireCompleteData(operation);
+        if (applierStopPending && commands.connection().isPending()) {
+            tableRebuilds.kill(deadline);
+        } else {
+            applierStopPending = false;
+        }
         evictor.awaitPendingStatement(operation, deadline);
         ServerProcess server = local.process();
         if (serverIds.apply(commands, server.instance(), deadline)) {
@@ -953,7 +968,7 @@ public final class MariadbEngine extends SqlEngine {
                             + SqlLiterals.quote(relayRecovery.received().toString()) + ", "
                             + formatSeconds((deadline - System.nanoTime()) / 2) + ")",
                     deadline);
-            evictor.runEvictingReaders(operation, "STOP SLAVE", deadline);
+            stopApplier(operation, deadline);
         }
         if (skipped || resumed) {
             results = commands.run(operation, readOnlySql, deadline);
@@ -1012,6 +1027,40 @@ public final class MariadbEngine extends SqlEngine {
         }
         if (status.semiSync().sourceEnabled()) {
             commands.run(operation, "SET GLOBAL rpl_semi_sync_master_enabled=0", deadline);
+        }
+    }
+
+    /**
+     * Stops both replication threads, so that the next start discards the relay log. The applier first finishes its statement, so readers
+     * that block it are disconnected, and a table rebuild is killed.
+     *
+     * @return the final result of {@link #POSITIONS_SQL}
+     */
+    private QueryResult stopApplier(String operation, long deadline) throws EngineException {
+        ResumableQuery stop = new ResumableQuery("STOP SLAVE;" + POSITIONS_SQL + ";" + probeSql());
+        ApplierStallDetector stallDetector = new ApplierStallDetector();
+        boolean killed = false;
+        applierStopPending = true;
+        while (true) {
+            if (stallDetector.isStalled("", System.nanoTime())) {
+                evictor.disconnectReaders(deadline);
+            }
+            try {
+                List<QueryResult> results =
+                        commands.tryRun(stop, Math.min(deadline, System.nanoTime() + WAIT_STEP_MILLIS * 1_000_000));
+                applierStopPending = false;
+                if (killed) {
+                    // A statement that completes despite the kill is in the binary log, but may be missing from
+                    // gtid_slave_pos.
+                    skipWritesOfFormerIds(results.get(1), parseProbe(results.get(2)), deadline);
+                }
+                return results.get(1);
+            } catch (MysqlException e) {
+                if (e.kind() != MysqlException.Kind.TIMEOUT || System.nanoTime() - deadline >= 0) {
+                    throw commands.failure(operation, e);
+                }
+            }
+            killed |= tableRebuilds.kill(deadline);
         }
     }
 
@@ -1193,16 +1242,17 @@ public final class MariadbEngine extends SqlEngine {
         }
         if (status.applierRunning() && !MariadbDelay.isDelayed(commands, deadline)) {
             // Stopping the applier too would discard the unapplied relay log.
-            positions = awaitAppliedOrStall(
+            awaitAppliedOrStall(
                     positions, status.received().toString(), !source.equals(initialStatus.source()), deadline);
-        } else if (initialStatus.receiver() != ReplicaStatus.ReceiverState.STOPPED) {
-            positions = commands.run(operation, POSITIONS_SQL, deadline).get(0);
+        }
+        if (!newChannel) {
+            positions = stopApplier(operation, deadline);
         }
         relayRecovery.onDropped(union(parse(positions.text(0, 0)), parse(positions.text(0, 1))));
         boolean hasLocalWrites = !parse(positions.text(0, 0)).covers(parse(positions.text(0, 1)));
         evictor.runEvictingReaders(
                 operation,
-                (newChannel ? "" : "STOP SLAVE;") + semiSyncSql + "CHANGE MASTER TO MASTER_HOST="
+                semiSyncSql + "CHANGE MASTER TO MASTER_HOST="
                         + SqlLiterals.quote(source.host())
                         + ", MASTER_PORT=" + source.port()
                         // The agents' connectivity checks have tested the login with this account.

@@ -647,6 +647,65 @@ class MariadbEngineIT extends SqlContract {
         assertThat(defaultChannelValue(replica.server, "Using_Gtid")).isEqualTo("Slave_Pos");
     }
 
+    /** Only the third server has rows, so that the statement takes minutes there. The new primary was an asynchronous replica. */
+    @ParameterizedTest
+    @CsvSource({"InnoDB, 0", "MyISAM, 2"})
+    void replicaInLongAlterTableAcknowledgesForNewPrimary(String storageEngine, int workers) throws Exception {
+        startNodes(3);
+        EngineNode<SqlServer> old = nodes.get(0);
+        EngineNode<SqlServer> primary = nodes.get(1);
+        EngineNode<SqlServer> busy = nodes.get(2);
+        busy.server.executeAsRoot("SET GLOBAL slave_parallel_threads=" + workers);
+        old.engine.promote(new PromoteRequest(1, "", 1), () -> true, EngineNode.TIMEOUT);
+        primary.engine.follow(new FollowRequest(old.server.address(), false), EngineNode.TIMEOUT);
+        busy.engine.follow(new FollowRequest(old.server.address(), true), EngineNode.TIMEOUT);
+        execute(old, "CREATE TABLE app.big (id INT PRIMARY KEY) ENGINE=" + storageEngine);
+        old.write(1);
+        awaitRow(busy, 1);
+        executeWithoutBinlog(busy.server, "INSERT INTO app.big SELECT seq FROM app.seq_1_to_50000");
+        execute(old, "ALTER TABLE app.big ADD digest CHAR(128) AS (SHA2(REPEAT(id, 200000), 512)) STORED");
+        old.write(2);
+        awaitRow(primary, 2);
+        String alterSql = "SELECT MAX(QUERY_ID) FROM information_schema.PROCESSLIST WHERE STATE='copy to tmp table'";
+        busy.await("the statement", obs -> !query(busy, alterSql).isEmpty());
+        String firstRun = query(busy, alterSql);
+
+        // Neither of these needs to stop the applier.
+        busy.engine.follow(new FollowRequest(old.server.address(), false), EngineNode.TIMEOUT);
+        old.await("no sync replica", obs -> obs.syncReplicas() == 0);
+        busy.engine.follow(new FollowRequest(old.server.address(), true), EngineNode.TIMEOUT);
+        assertThat(query(busy, alterSql)).isEqualTo(firstRun);
+
+        old.server.kill9();
+        busy.engine.seal(EngineNode.TIMEOUT);
+        primary.engine.seal(EngineNode.TIMEOUT);
+        primary.engine.promote(new PromoteRequest(2, busy.probe().received(), 1), () -> true, EngineNode.TIMEOUT);
+        primary.engine.finishPromotion(EngineNode.TIMEOUT);
+        long start = System.nanoTime();
+        busy.engine.follow(new FollowRequest(primary.server.address(), true), EngineNode.TIMEOUT);
+        primary.write(3);
+        printDuration("first write with a replica in ALTER TABLE", start, System.nanoTime());
+        busy.await("the second run", obs -> !List.of("", firstRun).contains(query(busy, alterSql)));
+
+        // Without the rows the third run is short.
+        busy.server.executeAsRoot("KILL QUERY ID " + query(busy, alterSql), "STOP SLAVE SQL_THREAD");
+        assertThat(query(busy, "SELECT COUNT(*) FROM app.big")).isEqualTo("50000");
+        executeWithoutBinlog(busy.server, "TRUNCATE app.big");
+        busy.server.executeAsRoot("START SLAVE");
+        awaitRow(busy, 3);
+        assertThat(rows(busy)).containsExactlyInAnyOrder(1L, 2L, 3L);
+        assertThat(query(busy, "SELECT COUNT(digest) FROM app.big")).isEqualTo("0");
+
+        busy.engine.seal(EngineNode.TIMEOUT);
+        primary.await("no sync replica", obs -> obs.syncReplicas() == 0);
+        CompletableFuture<Void> unacknowledged =
+                CompletableFuture.runAsync(() -> execute(primary, "INSERT INTO app.writes VALUES (4)"));
+        awaitWaitingSession(primary);
+        restart(primary);
+        assertThat(unacknowledged).failsWithin(EngineNode.TIMEOUT);
+        assertThat(rows(primary)).as("the rows after the crash recovery").containsExactlyInAnyOrder(1L, 2L, 3L);
+    }
+
     /** The third server stands for a consumer of the binary log, which has read a commit that the crash recovery removes. */
     @Test
     void crashedPrimaryGetsNewServerIdSoThatConsumerCannotSkipWrites() throws Exception {

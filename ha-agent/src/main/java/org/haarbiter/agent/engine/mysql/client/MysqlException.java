@@ -20,6 +20,7 @@ public final class MysqlException extends Exception {
     public static final int LOCK_WAIT_TIMEOUT = 1205;
 
     public static final int NO_SUCH_SESSION = 1094;
+    public static final int NO_SUCH_QUERY = 1957;
 
     /** The server's error code for a statement that needs an open binary log. */
     public static final int NO_BINARY_LOGGING = 1381;

@@ -1,0 +1,75 @@
+package org.haarbiter.agent.engine.mysql.workarounds;
+
+import java.util.ArrayList;
+import java.util.List;
+import org.haarbiter.agent.engine.EngineException;
+import org.haarbiter.agent.engine.mysql.client.CommandRunner;
+import org.haarbiter.agent.engine.mysql.client.MysqlException;
+import org.haarbiter.agent.engine.mysql.client.QueryResult;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Ends a table rebuild by MariaDB's applier, such as a long {@code ALTER TABLE}. A replica can change its source only with its applier
+ * stopped, {@code STOP SLAVE} waits for the current statement, and the new primary's commits may wait for this replica.
+ *
+ * <p>Only a statement that is building a new copy of a table or an index is killed. The server discards that copy, whatever the storage engine,
+ * and runs the statement again when the source resends it. Other statements are left alone: a kill would leave a write to a non-transactional
+ * table half done, and a table that is being repaired corrupt. For the command thread; deadlines are {@link System#nanoTime} values.
+ */
+public final class TableRebuildKiller {
+    private static final Logger LOG = LoggerFactory.getLogger(TableRebuildKiller.class);
+
+    private static final String REBUILDS_SQL = "SELECT QUERY_ID FROM information_schema.PROCESSLIST WHERE"
+            + " COMMAND IN ('Slave_SQL','Slave_worker') AND STATE IN ('copy to tmp table','Enabling keys','altering table')";
+
+    private final CommandRunner commands;
+
+    public TableRebuildKiller(CommandRunner commands) {
+        this.commands = commands;
+    }
+
+    /** True if {@link #kill} would find a statement. */
+    public boolean isRebuilding(long deadline) throws EngineException {
+        return !queryIds(deadline).isEmpty();
+    }
+
+    /** Kills the rebuilds, which stops the applier with an error. Works while the command session is blocked. True if there was one. */
+    public boolean kill(long deadline) throws EngineException {
+        List<String> queryIds = queryIds(deadline);
+        for (String queryId : queryIds) {
+            LOG.warn("a table rebuild keeps the applier from stopping: killing it");
+            try {
+                // The query ID cannot match a later statement.
+                commands.tryRunSlow("KILL QUERY ID " + queryId, deadline);
+            } catch (MysqlException e) {
+                if (e.code() != MysqlException.NO_SUCH_QUERY) {
+                    throw commands.failure("killing the applier's table rebuild", e);
+                }
+            }
+        }
+        return !queryIds.isEmpty();
+    }
+
+    private List<String> queryIds(long deadline) throws EngineException {
+        List<QueryResult> results;
+        try {
+            results = commands.tryRunSlow(REBUILDS_SQL + ";SHOW ALL SLAVES STATUS", deadline);
+        } catch (MysqlException e) {
+            throw commands.failure("checking what the applier is doing", e);
+        }
+        QueryResult channels = results.get(1);
+        for (int i = 0; i < channels.size(); i++) {
+            if (!channels.text(i, "Connection_name").isEmpty()
+                    && channels.text(i, "Slave_SQL_Running").equals("Yes")) {
+                // The process list does not show to which channel an applier belongs.
+                return List.of();
+            }
+        }
+        List<String> queryIds = new ArrayList<>();
+        for (int i = 0; i < results.get(0).size(); i++) {
+            queryIds.add(results.get(0).text(i, 0));
+        }
+        return queryIds;
+    }
+}
