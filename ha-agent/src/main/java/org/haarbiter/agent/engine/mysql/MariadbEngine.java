@@ -146,7 +146,9 @@ public final class MariadbEngine extends SqlEngine {
         this.scheduler = new MariadbScheduler(runningEvents);
         TlsSettings tlsSettings = settings.rebuild().tls();
         this.tls = tlsSettings == null ? null : TlsContext.load(tlsSettings);
-        this.backupServer = settings.rebuild().backupPort() > 0 ? new BackupServer(rebuilds, settings, tls) : null;
+        this.backupServer = settings.rebuild().backupPort() > 0
+                ? new BackupServer(rebuilds, preparer().unloggedGtids(), settings, tls)
+                : null;
     }
 
     @Override
@@ -180,7 +182,7 @@ public final class MariadbEngine extends SqlEngine {
                 rows.text(0, 0),
                 rows.text(0, 1),
                 rows.text(0, 2).equals("0"),
-                preparer().unloggedGtids().correct(union(parse(rows.text(0, 3)), parse(rows.text(0, 4)))),
+                preparer().unloggedGtids().position(rows.text(0, 3), rows.text(0, 4)),
                 "",
                 purged,
                 rows.text(0, 6));
@@ -782,7 +784,10 @@ public final class MariadbEngine extends SqlEngine {
         boolean delayRemoved = false;
         while (true) {
             // The server's own earlier writes are only in the binary log state, which MASTER_GTID_WAIT ignores.
-            if (union(parse(positions.text(0, 0)), parse(positions.text(0, 1))).covers(parse(target))) {
+            if (preparer()
+                    .unloggedGtids()
+                    .position(positions.text(0, 0), positions.text(0, 1))
+                    .covers(parse(target))) {
                 if (delayRemoved) {
                     MariadbDelay.switchToGtid(commands, deadline);
                 }
@@ -1217,7 +1222,7 @@ public final class MariadbEngine extends SqlEngine {
     @Override
     void replaceData(HostPort donor, RebuildOptions options, ProgressListener progress, long deadline)
             throws EngineException {
-        new MariadbBackupRestore(rebuilds, donor, options, tls, progress, deadline).run();
+        new MariadbBackupRestore(rebuilds, preparer().unloggedGtids(), donor, options, tls, progress, deadline).run();
     }
 
     /**

@@ -144,6 +144,38 @@ class SqlAdoptionIT {
         }
     }
 
+    /** The replicas have logged no write of the first primary, and gtid_slave_pos forgets its last one with the next primary's first. */
+    @Test
+    void idleMariadbFailsOverAfterItsFirstPrimaryIsRebuilt() throws Exception {
+        startGroup("idle", 5, Engine.MARIADB, MariadbServer::new, List.of("", "", ""));
+        startAgents();
+        awaitSuccess("adopt", group, "--yes");
+        if (awaitSteady() == primary()) {
+            awaitSuccess("switchover", group, "--reason", "test");
+        }
+        SqlServer second = awaitSteady();
+        second.executeAsRoot("INSERT INTO app.writes VALUES (1)");
+        awaitSuccess("fence", group, primary().name(), "--reason", "test");
+        awaitSuccess("rebuild", group, primary().name(), "--yes", "--no-wait", "--reason", "test");
+        awaitSuccess("unfence", group, primary().name(), "--reason", "test");
+        awaitSteady();
+        second.kill9();
+        cluster.api()
+                .await(
+                        group,
+                        "has failed over",
+                        TIMEOUT,
+                        view -> !view.primary().equals(second.name()));
+    }
+
+    /** Repeats a command that the arbiter rejects until an earlier one has taken effect. */
+    private static void awaitSuccess(String... command) {
+        Polling.await(command[0], TIMEOUT).untilAsserted(() -> {
+            CommandOutput output = HactlRunner.capture(cluster, command);
+            assertThat(output.exitCode()).as(output.toString()).isZero();
+        });
+    }
+
     @Test
     void mysql80WithoutGtidsIsRestoredAfterFailover() throws Exception {
         var program = MysqlVersions.assume80();
@@ -280,7 +312,7 @@ class SqlAdoptionIT {
         return server.dataDir().resolveSibling("arbiter.cnf");
     }
 
-    private StickyWriter startAgentsAndWriter() throws IOException {
+    private void startAgents() throws IOException {
         for (SqlServer server : servers) {
             cluster.agent(server.name()).start();
         }
@@ -291,6 +323,10 @@ class SqlAdoptionIT {
                         TIMEOUT,
                         view -> view.members().size() == 3
                                 && view.primary().equals(primary().name()));
+    }
+
+    private StickyWriter startAgentsAndWriter() throws IOException {
+        startAgents();
         StickyWriter writer = new StickyWriter();
         writer.awaitWrite();
         return writer;

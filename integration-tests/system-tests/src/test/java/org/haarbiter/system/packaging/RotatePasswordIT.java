@@ -107,9 +107,7 @@ class RotatePasswordIT {
                 hosts.next("hactl inspect", password, 8);
                 hosts.next("ha-master init", "");
                 hosts.next("ha-agent join", "");
-                // Before the adoption, as in the tutorials. MariaDB replicas that have logged no write of the first
-                // primary cannot prove
-                // that they have its last one, so the group could not fail over once that primary is rebuilt.
+                // Before the adoption, as in the tutorials.
                 Process writer = hosts.startClient(client, writes, workDir.resolve("client.log"));
                 try {
                     hosts.next("hactl adopt", group);

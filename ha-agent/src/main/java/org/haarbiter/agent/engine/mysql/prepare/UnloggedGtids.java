@@ -11,20 +11,31 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The GTIDs that a MariaDB server applied while {@code log_slave_updates} was off, as after a release. Its {@code gtid_binlog_state}
- * keeps an older GTID of that source, and {@code gtid_slave_pos} forgets the newer one at the next change of primary. The other members
- * would then appear to have errant transactions. Stored in the state directory, also across releases. Thread-safe.
+ * keeps an older GTID of that source or none, and {@code gtid_slave_pos} forgets the newer one at the next change of primary. The other members
+ * would then appear to have errant transactions, or this one to lack committed ones. Stored in the state directory, also across releases. Thread-safe.
  */
 public final class UnloggedGtids {
     private static final Logger LOG = LoggerFactory.getLogger(UnloggedGtids.class);
 
     private final Path file;
-    private volatile MariadbGtidSet gtids = MariadbGtidSet.parse("");
+    private volatile Recorded recorded = Recorded.NONE;
+
+    /**
+     * The two lines of the file.
+     *
+     * @param all the union of all recorded positions
+     * @param latest the latest of them. The server's data may have been replaced between two adoptions
+     */
+    private record Recorded(MariadbGtidSet all, MariadbGtidSet latest) {
+        static final Recorded NONE = new Recorded(MariadbGtidSet.parse(""), MariadbGtidSet.parse(""));
+    }
 
     UnloggedGtids(Path stateDirectory) {
         this.file = stateDirectory.resolve("unlogged-gtids");
         try {
             if (Files.exists(file)) {
-                gtids = MariadbGtidSet.parse(Files.readString(file));
+                String[] lines = (Files.readString(file) + "\n").split("\n", -1);
+                recorded = new Recorded(MariadbGtidSet.parse(lines[0]), MariadbGtidSet.parse(lines[1]));
             }
         } catch (IOException | IllegalArgumentException e) {
             LOG.warn("cannot read {} ({}); other members may appear to have errant transactions", file, e.toString());
@@ -33,24 +44,47 @@ public final class UnloggedGtids {
 
     /** Durably adds the {@code gtid_slave_pos} from which the server logs what it applies. */
     synchronized void add(String slavePosition) throws EngineException {
-        MariadbGtidSet all = gtids.union(MariadbGtidSet.parse(slavePosition));
-        if (!all.equals(gtids)) {
+        MariadbGtidSet latest = MariadbGtidSet.parse(slavePosition);
+        Recorded updated = new Recorded(recorded.all().union(latest), latest);
+        if (!updated.equals(recorded)) {
             try {
-                DurableFiles.replace(file, all + "\n");
+                DurableFiles.replace(file, updated.all() + "\n" + latest + "\n");
             } catch (IOException e) {
                 throw new EngineException("cannot write " + file + ": " + e, e);
             }
-            gtids = all;
+            recorded = updated;
         }
     }
 
-    /** The server's position with its outdated GTIDs corrected. Never advances a domain, so it hides no restore. Does not block. */
-    public MariadbGtidSet correct(MariadbGtidSet position) {
-        MariadbGtidSet known = gtids;
-        if (known.isEmpty()) {
+    /** Durably forgets the GTIDs, because the server's data has been replaced. */
+    public synchronized void clear() throws IOException {
+        DurableFiles.delete(file);
+        recorded = Recorded.NONE;
+    }
+
+    /**
+     * The server's position, with outdated GTIDs corrected and forgotten ones added. Never advances a domain, so it hides no restore. Does
+     * not block.
+     *
+     * @param slavePosition the current {@code gtid_slave_pos}
+     * @param binlogState the current {@code gtid_binlog_state}
+     */
+    public MariadbGtidSet position(String slavePosition, String binlogState) {
+        MariadbGtidSet replicated = MariadbGtidSet.parse(slavePosition);
+        MariadbGtidSet position = replicated.union(MariadbGtidSet.parse(binlogState));
+        Recorded known = recorded;
+        if (known.all().isEmpty()) {
             return position;
         }
-        MariadbGtidSet corrected = position.union(known.conflictsWith(position));
+        MariadbGtidSet corrected = position.union(known.all().conflictsWith(position));
+        for (String text : known.latest().toString().split(",", -1)) {
+            MariadbGtidSet gtid = MariadbGtidSet.parse(text);
+            // Only if replication has continued from there. A restored server can pass that number with writes of its
+            // own.
+            if (replicated.predecessor().canResumeFrom(gtid)) {
+                corrected = corrected.union(gtid);
+            }
+        }
         return corrected.newest().equals(position.newest()) ? corrected : position;
     }
 }

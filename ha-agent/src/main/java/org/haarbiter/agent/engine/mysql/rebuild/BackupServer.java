@@ -25,6 +25,8 @@ import org.haarbiter.agent.engine.ServerCommands;
 import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
+import org.haarbiter.agent.engine.mysql.client.QueryResult;
+import org.haarbiter.agent.engine.mysql.prepare.UnloggedGtids;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.os.ChildProcesses;
@@ -54,6 +56,7 @@ public final class BackupServer implements AutoCloseable {
     private static final int MAX_CLIENTS_PER_ADDRESS = 8;
 
     private final RebuildCoordinator rebuilds;
+    private final UnloggedGtids unloggedGtids;
     private final MysqlSettings settings;
     private final @Nullable TlsContext tls;
     private final ConnectionLimits limits = new ConnectionLimits("backup", MAX_CLIENTS, MAX_CLIENTS_PER_ADDRESS);
@@ -103,8 +106,13 @@ public final class BackupServer implements AutoCloseable {
         }
     }
 
-    public BackupServer(RebuildCoordinator rebuilds, MysqlSettings settings, @Nullable TlsContext tls) {
+    public BackupServer(
+            RebuildCoordinator rebuilds,
+            UnloggedGtids unloggedGtids,
+            MysqlSettings settings,
+            @Nullable TlsContext tls) {
         this.rebuilds = rebuilds;
+        this.unloggedGtids = unloggedGtids;
         this.settings = settings;
         this.tls = tls;
         acceptThread.start();
@@ -217,9 +225,14 @@ public final class BackupServer implements AutoCloseable {
         Path program = rebuilds.tools().find("mariadb-backup");
         String binlogState;
         try (MysqlConnection session = rebuilds.local().openSession(System.nanoTime() + COMMAND_TIMEOUT_NANOS)) {
-            binlogState = session.run("SELECT @@global.gtid_binlog_state", System.nanoTime() + COMMAND_TIMEOUT_NANOS)
-                    .get(0)
-                    .text(0, 0);
+            QueryResult positions = session.run(
+                            "SELECT @@global.gtid_slave_pos, @@global.gtid_binlog_state",
+                            System.nanoTime() + COMMAND_TIMEOUT_NANOS)
+                    .get(0);
+            // The copy has the transactions that this server has not logged too.
+            binlogState = unloggedGtids
+                    .position(positions.text(0, 0), positions.text(0, 1))
+                    .toString();
         }
         transfer.connection.send(BackupConnection.TOTAL_SIZE, String.valueOf(estimateSize(settings.dataDirectory())));
         transfer.connection.send(BackupConnection.BINLOG_STATE, binlogState);

@@ -25,6 +25,7 @@ import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
+import org.haarbiter.agent.engine.mysql.prepare.UnloggedGtids;
 import org.haarbiter.agent.engine.mysql.replication.UnmanagedChannels;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.position.MariadbGtidSet;
@@ -56,6 +57,7 @@ public final class MariadbBackupRestore {
     private static final long MAX_BURST_NANOS = 100_000_000;
 
     private final RebuildCoordinator rebuilds;
+    private final UnloggedGtids unloggedGtids;
     private final LocalServer local;
     private final MysqlSettings settings;
     private final HostPort donor;
@@ -73,12 +75,14 @@ public final class MariadbBackupRestore {
 
     public MariadbBackupRestore(
             RebuildCoordinator rebuilds,
+            UnloggedGtids unloggedGtids,
             HostPort donor,
             RebuildOptions options,
             @Nullable TlsContext tls,
             ProgressListener progress,
             long deadlineNanos) {
         this.rebuilds = rebuilds;
+        this.unloggedGtids = unloggedGtids;
         this.local = rebuilds.local();
         this.settings = local.settings();
         this.donor = donor;
@@ -396,6 +400,7 @@ public final class MariadbBackupRestore {
     /** Waits for the server, sets the backup's position, and leaves the server fenced and without a source. */
     private void finish(String binlogState, String position, Path oldDataDirectory)
             throws EngineException, IOException {
+        unloggedGtids.clear();
         String mergedState = mergeBinlogState(binlogState, position);
         String statements =
                 // Binary logs may be outside the data directory, in which case the old ones still exist.
