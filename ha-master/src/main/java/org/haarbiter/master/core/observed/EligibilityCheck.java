@@ -3,7 +3,9 @@ package org.haarbiter.master.core.observed;
 import java.util.ArrayList;
 import java.util.List;
 import org.haarbiter.common.model.ConnectivityFailure;
+import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ServerState;
+import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
@@ -87,6 +89,11 @@ public final class EligibilityCheck {
         ReceivedReport lastReport = snapshot.reports().get(member.name());
         if (lastReport != null && !lastReport.report().checks().blockers().isEmpty()) {
             return lastReport.report().checks().blockers().get(0).text();
+        }
+        // The agent of an asynchronous replica does not know that its group needs the plugins.
+        Problem missingPlugin = lastReport == null ? null : lastReport.missingSemiSyncPlugin();
+        if (missingPlugin != null && snapshot.adopted().durability() == Durability.LOSSLESS) {
+            return missingPlugin.text();
         }
         ConnectivityFailure failure = connectivityFailure(snapshot, member.name());
         return failure == null ? null : "no replica could replicate from it: " + failure.reason();

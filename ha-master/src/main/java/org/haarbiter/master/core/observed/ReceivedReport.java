@@ -6,6 +6,8 @@ import java.util.Objects;
 import java.util.stream.Stream;
 import org.haarbiter.common.model.ClusterNode;
 import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ShardStatus;
 import org.haarbiter.common.model.position.Position;
@@ -322,6 +324,14 @@ public record ReceivedReport(
      */
     public @Nullable Position lostOwnWrites(@Nullable ReceivedReport source, Group group) {
         return group.protocol().refetchesOwnWritesWithAcks() ? null : missingOwnWrites(source, group);
+    }
+
+    /** The problem of a MySQL server that could not send acks, or not wait for them as the primary; null if it has none. */
+    public @Nullable Problem missingSemiSyncPlugin() {
+        return report.problems().stream()
+                .filter(problem -> problem.code() == ProblemCode.SEMI_SYNC_PLUGIN_MISSING)
+                .findFirst()
+                .orElse(null);
     }
 
     /** True if the member has lost writes of its own, which its engine fetches again only while it sends acks. */

@@ -216,6 +216,7 @@ final class SyncSetRule {
                 && !lastReport.mayBeClone(group)
                 && lastReport.isReplicating()
                 && lastReport.report().hasSource(group.primaryMember().address())
+                && lastReport.missingSemiSyncPlugin() == null
                 && Nanos.ofMillis(lastReport.report().sourceLastSeenMillis())
                         < snapshot.heartbeatTimeoutNanos(group.primary())
                 && GoalPlanner.isRecent(lastReport.received(), primary, snapshot.positions(), snapshot.settings());
