@@ -3,6 +3,8 @@ package org.haarbiter.agent.daemon;
 import io.netty.util.NetUtil;
 import java.io.IOException;
 import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.Socket;
 import java.net.UnknownHostException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -19,6 +21,7 @@ import java.util.function.Supplier;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.ServerPreparer;
 import org.haarbiter.agent.engine.disk.DurableFiles;
+import org.haarbiter.agent.engine.inspect.RoundTripTimer;
 import org.haarbiter.common.model.ClusterNode;
 import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.HostPort;
@@ -47,6 +50,8 @@ final class PreparationRunner implements AutoCloseable {
     private static final long RETRY_NANOS = TimeUnit.SECONDS.toNanos(3);
     private static final Duration PLAN_TIMEOUT = Duration.ofSeconds(20);
     private static final Duration CHANGE_TIMEOUT = Duration.ofMinutes(1);
+    private static final int ROUND_TRIP_SAMPLES = 5;
+    private static final int CONNECT_TIMEOUT_MILLIS = 1_000;
     /** A server with a large buffer pool takes minutes to stop. */
     private static final Duration RESTART_TIMEOUT = Duration.ofMinutes(30);
 
@@ -170,7 +175,14 @@ final class PreparationRunner implements AutoCloseable {
         result = new Result(
                 task,
                 planned,
-                new PreparationStatus(task.id(), task.purpose(), changes, error, resolve(report.source()), replicas));
+                new PreparationStatus(
+                        task.id(),
+                        task.purpose(),
+                        changes,
+                        error,
+                        resolve(report.source()),
+                        replicas,
+                        roundTripMicros(task.primaryAgent())));
         dueNanos = ticker.nanos() + (error.isEmpty() ? REFRESH_NANOS : RETRY_NANOS);
     }
 
@@ -266,6 +278,28 @@ final class PreparationRunner implements AutoCloseable {
             // The masters then report that the source is not the primary's address.
             LOG.debug("cannot resolve the replication source {}", source, e);
             return List.of();
+        }
+    }
+
+    /**
+     * Times TCP handshakes, which the other host's kernel answers; 0 if that fails. The server's own port would not do: it counts each as an
+     * aborted connection, and finally blocks this host.
+     */
+    static long roundTripMicros(@Nullable HostPort agent) {
+        if (agent == null) {
+            return 0;
+        }
+        InetSocketAddress address = new InetSocketAddress(agent.host(), agent.port());
+        try {
+            return Math.max(1, RoundTripTimer.minMicros(ROUND_TRIP_SAMPLES, () -> {
+                try (Socket socket = new Socket()) {
+                    socket.connect(address, CONNECT_TIMEOUT_MILLIS);
+                }
+            }));
+        } catch (IOException e) {
+            // The plan then says that the round trip is unknown.
+            LOG.debug("cannot measure the round trip to {}", agent, e);
+            return 0;
         }
     }
 

@@ -11,6 +11,7 @@ import org.haarbiter.common.model.ServerChange.Purpose;
  * @param error why the task or the plan failed; empty on success
  * @param sourceAddresses the addresses to which the host name of the server's replication source resolves
  * @param replicas describes each replica that is connected to the server; empty if the engine cannot list them
+ * @param roundTripMicros the round trip to {@link PreparationTask#primaryAgent}; 0 if it was not measured
  */
 public record PreparationStatus(
         long taskId,
@@ -18,7 +19,8 @@ public record PreparationStatus(
         List<ServerChange> changes,
         String error,
         List<HostPort> sourceAddresses,
-        List<String> replicas) {
+        List<String> replicas,
+        long roundTripMicros) {
 
     /** The maximum size of each list. Further changes are reported once the first ones have been applied. */
     public static final int MAX_ENTRIES = 100;

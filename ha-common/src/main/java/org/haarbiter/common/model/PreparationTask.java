@@ -1,6 +1,7 @@
 package org.haarbiter.common.model;
 
 import org.haarbiter.common.model.ServerChange.Purpose;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What an agent does to its server's settings during {@code hactl adopt} or {@code hactl release}. Part of a {@link Goal}, and
@@ -9,8 +10,19 @@ import org.haarbiter.common.model.ServerChange.Purpose;
  * @param id the index of the log entry that assigned the task; 0 for a plan that an operator only wants to see
  * @param stage the last stage that {@link Action#APPLY_ONLINE} applies; otherwise 0
  * @param instance the server process that {@link Action#RESTART} ends, so that a repeated goal causes no second restart; otherwise empty
+ * @param primaryAgent the agent to which a replica measures the round trip, for the plan of an adoption; otherwise null
  */
-public record PreparationTask(long id, Purpose purpose, Action action, int stage, String instance) {
+public record PreparationTask(
+        long id,
+        Purpose purpose,
+        Action action,
+        int stage,
+        String instance,
+        @Nullable HostPort primaryAgent) {
+    /** Creates a task that measures nothing. */
+    public PreparationTask(long id, Purpose purpose, Action action, int stage, String instance) {
+        this(id, purpose, action, stage, instance, null);
+    }
 
     /** The kinds of task. After each, the agent reports the changes that are still pending. */
     public enum Action {

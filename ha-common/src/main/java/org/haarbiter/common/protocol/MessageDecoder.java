@@ -720,7 +720,10 @@ public final class MessageDecoder {
                 constant("goal.task.purpose", Purpose.values(), message.getPurpose()),
                 constant("goal.task.action", Action.values(), message.getAction()),
                 (int) nonNegative("goal.task.stage", message.getStage()),
-                bounded("goal.task.instance", message.getInstance(), WireLimits.MAX_NAME));
+                bounded("goal.task.instance", message.getInstance(), WireLimits.MAX_NAME),
+                message.hasPrimaryAgent()
+                        ? hostPort("goal.task.primary_agent", true, message.getPrimaryAgent())
+                        : null);
     }
 
     private static PreparationStatus preparation(PreparationStatusMessage message) throws WireException {
@@ -749,7 +752,8 @@ public final class MessageDecoder {
                 changes,
                 bounded(field + "error", message.getError(), WireLimits.MAX_TEXT),
                 sources,
-                replicas);
+                replicas,
+                nonNegative(field + "round_trip_micros", message.getRoundTripMicros()));
     }
 
     private static <E extends Enum<E>> E constant(String field, E[] constants, String name) throws WireException {

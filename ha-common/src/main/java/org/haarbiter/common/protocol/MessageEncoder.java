@@ -306,6 +306,7 @@ public final class MessageEncoder {
     private static PreparationStatusMessage encode(PreparationStatus status) {
         PreparationStatusMessage.Builder message = PreparationStatusMessage.newBuilder()
                 .setTaskId(status.taskId())
+                .setRoundTripMicros(status.roundTripMicros())
                 .setPurpose(status.purpose().name())
                 .setError(truncate(status.error()));
         for (ServerChange change : status.changes()) {
@@ -419,12 +420,14 @@ public final class MessageEncoder {
                         NodeAddressMessage.newBuilder().setName(member).setAddress(encode(address))));
         PreparationTask task = goal.task();
         if (task != null) {
-            message.setTask(PreparationTaskMessage.newBuilder()
+            PreparationTaskMessage.Builder encoded = PreparationTaskMessage.newBuilder()
                     .setId(task.id())
                     .setPurpose(task.purpose().name())
                     .setAction(task.action().name())
                     .setStage(task.stage())
-                    .setInstance(task.instance()));
+                    .setInstance(task.instance());
+            HostPort primaryAgent = task.primaryAgent();
+            message.setTask(primaryAgent == null ? encoded : encoded.setPrimaryAgent(encode(primaryAgent)));
         }
         return withTarget(message, goal.target()).build();
     }

@@ -283,7 +283,8 @@ public final class RandomMessages {
                 oneOf(Purpose.values()),
                 oneOf(Action.values()),
                 random.nextInt(5),
-                "process-" + random.nextInt());
+                "process-" + random.nextInt(),
+                orNull(new HostPort("10.0.0.1", 7401)));
     }
 
     private PreparationStatus preparation() {
@@ -294,7 +295,8 @@ public final class RandomMessages {
                         "sync_binlog", "0", "1", oneOf(Method.values()), random.nextInt(5), "A reason.")),
                 "error " + random.nextInt(),
                 List.of(new HostPort("10.0.0.1", 3306)),
-                List.of("10.0.0.2:3306"));
+                List.of("10.0.0.2:3306"),
+                random.nextInt(100_000));
     }
 
     private <T> T oneOf(T[] values) {

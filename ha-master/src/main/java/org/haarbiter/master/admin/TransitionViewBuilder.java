@@ -7,6 +7,8 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.SortedSet;
 import org.haarbiter.common.api.TransitionView;
+import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.PreparationStatus;
 import org.haarbiter.common.model.ServerChange;
 import org.haarbiter.common.model.ServerChange.Method;
 import org.haarbiter.common.model.ServerChange.Purpose;
@@ -16,9 +18,11 @@ import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.rules.TransitionMembers;
 import org.haarbiter.master.core.rules.TransitionPlanner;
 import org.haarbiter.master.core.state.Durability;
+import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
 import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.RebuildPolicy;
+import org.haarbiter.master.core.state.Survival;
 import org.haarbiter.master.core.state.Transition;
 
 /** Describes the plan or the progress of an adoption or a release. Stateless. */
@@ -116,6 +120,11 @@ final class TransitionViewBuilder {
                                                             .syncReplicaTimeoutMillis() + " ms."
                                             : "until one returns.")
                             : "The durability is " + policy.describe(kind) + ".");
+            if (policy.durability() == Durability.LOSSLESS
+                    && kind.maxRequiredAcks() > 0
+                    && policy.survive() != Survival.HOST) {
+                describeRemoteAcks(snapshot, members, notices);
+            }
             notices.add(
                     "Servers start read-only, and only their agents enable writes. No other tool may fail this group over.");
             if (kind.gtidBased() && policy.rebuild() == RebuildPolicy.AUTOMATIC) {
@@ -153,6 +162,40 @@ final class TransitionViewBuilder {
         if (!(restartPrimary && noSwitchover)) {
             addStep(steps, "Turn on the verification of sources, one at a time: ", members.needingVerification());
         }
+    }
+
+    /** Adds the commit latency of a group that must survive a site, if it has a replica in another one that may acknowledge. */
+    private static void describeRemoteAcks(GroupSnapshot snapshot, TransitionMembers members, List<String> notices) {
+        MemberReport primary = members.report(members.primary());
+        List<String> described = new ArrayList<>();
+        List<Long> roundTrips = new ArrayList<>();
+        for (String member : members.names()) {
+            MemberReport report = members.report(member);
+            PreparationStatus status = members.status(member);
+            if (!report.site().equals(primary.site())
+                    && report.electable()
+                    && !report.checks().delayed()) {
+                long micros = status == null ? 0 : status.roundTripMicros();
+                described.add(member + " in " + report.site() + ": " + (micros == 0 ? "unknown" : millis(micros)));
+                roundTrips.add(micros == 0 ? Long.MAX_VALUE : micros);
+            }
+        }
+        if (described.isEmpty()) {
+            return;
+        }
+        int acks = Group.acksFor(primary.protocol(), described.size());
+        long added = roundTrips.stream().sorted().toList().get(acks - 1);
+        notices.add(
+                "To survive the loss of a site, each commit waits for " + acks + (acks == 1 ? " replica" : " replicas")
+                        + " outside " + primary.site() + ". That adds "
+                        + (added == Long.MAX_VALUE ? "a round trip" : "at least " + millis(added))
+                        + " (round trips to " + String.join(", ", described)
+                        + "). To let any replica acknowledge instead, run 'hactl group set " + snapshot.name()
+                        + " --survive host --reason ...' afterwards.");
+    }
+
+    private static String millis(long micros) {
+        return String.format(Locale.ROOT, micros < 1_000 ? "%.2f ms" : "%.1f ms", micros / 1e3);
     }
 
     private static void describeRelease(

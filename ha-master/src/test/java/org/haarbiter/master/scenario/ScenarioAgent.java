@@ -48,7 +48,7 @@ final class ScenarioAgent {
                     + " accepted-epoch, writable-epoch, sync-replicas, connections, required-acks, commit-wait, waiting, cancelled, problem-code,"
                     + " history-complete, peer-listener, persisted-epoch, has-stamp, foreign-epoch, peer-lease-granted,"
                     + " data, errant, blocker, blocker-code, virtual-ip, unsupported, disk-full, warning, info, unreachable, denied, purged,"
-                    + " elected-term, nodes, config-epoch, migrating, primaries, peer-lease-requested, electable, changes, task-error, source-resolves-to, priority";
+                    + " elected-term, nodes, config-epoch, migrating, primaries, peer-lease-requested, electable, changes, task-error, source-resolves-to, round-trip, priority";
 
     private final String group;
     private final String name;
@@ -87,6 +87,7 @@ final class ScenarioAgent {
     private long requestedLeaseMillis;
     private boolean sourceLost;
     private long lagMillis;
+    private long roundTripMicros;
     private String received = "a:1-100";
     private String applied = "";
     private long sealedEpoch;
@@ -291,6 +292,7 @@ final class ScenarioAgent {
             case "requested-lease" -> requestedLeaseMillis = line.millis(value, "a lease");
             case "source-last-seen" ->
                 sourceLastSeenMillis = line.millis(value, "the time since the last contact with the source");
+            case "round-trip" -> roundTripMicros = line.number(value, "a round trip in microseconds");
             case "lag" -> lagMillis = line.millis(value, "a lag");
             case "received" -> received = value;
             case "applied" -> applied = value;
@@ -566,7 +568,8 @@ final class ScenarioAgent {
                                         changes,
                                         taskError,
                                         sourceAddresses,
-                                        List.of()),
+                                        List.of(),
+                                        finishedTask.primaryAgent() == null ? 0 : roundTripMicros),
                         new VirtualIpStatus(virtualIps, false, reports(ProblemCode.VIRTUAL_IP_UNAVAILABLE))));
     }
 

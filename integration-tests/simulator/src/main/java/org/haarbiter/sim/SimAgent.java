@@ -363,7 +363,8 @@ final class SimAgent extends SimAgentProcess {
             return HostStatus.NONE;
         }
         // Simulated servers have no settings to change.
-        PreparationStatus done = new PreparationStatus(task.id(), task.purpose(), List.of(), "", List.of(), List.of());
+        PreparationStatus done =
+                new PreparationStatus(task.id(), task.purpose(), List.of(), "", List.of(), List.of(), 0);
         return new HostStatus(
                 WatchdogStatus.NONE, List.of(), done, VirtualIpStatus.NONE, new TreeMap<>(), List.of(), List.of());
     }

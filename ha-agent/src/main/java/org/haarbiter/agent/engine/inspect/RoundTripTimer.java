@@ -14,8 +14,13 @@ public final class RoundTripTimer {
 
     /** The fastest of several round trips, in microseconds. The others also include waiting for a CPU at either end. */
     public static <E extends Exception> long minMicros(Ping<E> ping) throws E {
+        return minMicros(SAMPLES, ping);
+    }
+
+    /** The fastest of this many round trips, at least one, in microseconds. */
+    public static <E extends Exception> long minMicros(int samples, Ping<E> ping) throws E {
         long nanos = Long.MAX_VALUE;
-        for (int i = 0; i < SAMPLES; i++) {
+        for (int i = 0; i < samples; i++) {
             long start = System.nanoTime();
             ping.run();
             nanos = Math.min(nanos, System.nanoTime() - start);

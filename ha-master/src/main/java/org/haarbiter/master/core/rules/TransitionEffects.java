@@ -2,6 +2,7 @@ package org.haarbiter.master.core.rules;
 
 import java.util.Map;
 import org.haarbiter.common.model.Goal;
+import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.PreparationStatus;
 import org.haarbiter.common.model.PreparationTask;
@@ -72,6 +73,21 @@ public final class TransitionEffects {
                                 && !report.report().checks().blockers().isEmpty()));
     }
 
+    /** For the plan of an adoption, a replica in another site than the primary also measures the round trip that commits will wait for. */
+    private static PreparationTask previewTask(
+            Purpose purpose, MemberReport member, Map<String, ReceivedReport> reports) {
+        HostPort primaryAgent = null;
+        if (purpose == Purpose.ADOPTION && member.protocol().maxRequiredAcks() > 0) {
+            for (ReceivedReport lastReport : reports.values()) {
+                MemberReport other = lastReport.report();
+                if (other.source() == null && other.writable() && !other.site().equals(member.site())) {
+                    primaryAgent = other.peerLeaseStatus().agent();
+                }
+            }
+        }
+        return new PreparationTask(0, purpose, PreparationTask.Action.PLAN, 0, "", primaryAgent);
+    }
+
     /**
      * Adds the effects of an adoption or a release to a member's goal.
      *
@@ -84,7 +100,7 @@ public final class TransitionEffects {
             Map<String, ReceivedReport> reports,
             @Nullable Purpose preview) {
         Transition transition = state.transitions().get(member.group());
-        PreparationTask task = preview == null ? null : PreparationTask.plan(0, preview);
+        PreparationTask task = preview == null ? null : previewTask(preview, member, reports);
         if (transition == null) {
             return goal.withTask(task);
         }

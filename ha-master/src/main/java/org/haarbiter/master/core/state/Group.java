@@ -368,7 +368,12 @@ public record Group(
         }
         // Local replicas that stand in for remote ones are no reason to require more.
         int counted = remote > 0 && mustSurviveSite() ? remote : local + remote;
-        return Math.max(1, Math.min(protocol.maxRequiredAcks(), (counted + 1) / 2));
+        return acksFor(protocol, counted);
+    }
+
+    /** The {@link #desiredAcks} of a lossless group with this many sync replicas. */
+    public static int acksFor(ReplicationProtocol protocol, int syncReplicas) {
+        return Math.max(1, Math.min(protocol.maxRequiredAcks(), (syncReplicas + 1) / 2));
     }
 
     /**
