@@ -4,6 +4,7 @@
 defaults:                           # optional; apply to all groups in this file that do not override them
   durability: lossless              # lossless | bounded | available (docs/explanation/guarantees.md)
   on-no-sync-replica: wait          # lossless, with no sync replica left: wait | degrade | block
+  survive: auto                     # host | site (every write is in two sites) | auto (site if the members are in several)
   priority: 5                       # order of queued failovers: 1 is first, 9 is last
   drills: none                      # what hactl drill may do: none | switchover | kill (the primary's server)
   site-policy: any                  # where the next primary may be: any | prefer-same | same-only

@@ -5,7 +5,7 @@
 cluster-id: members-eu              # the same on every master; data and masters with another ID are rejected
 name: m1                            # this master, one of the masters below
 
-masters:                            # all 1, 3 or 5 voters, the same on each master; 'site' is optional
+masters:                            # all 1, 3 or 5 voters, the same on each master; 'site' lets forecasts count them
   m1: {raft: "10.0.1.11:7101", agents: "10.0.1.11:7201", admin: "10.0.1.11:7301", site: north}
   m2: {raft: "10.0.2.11:7101", agents: "10.0.2.11:7201", admin: "10.0.2.11:7301", site: south}
   m3: {raft: "10.0.3.11:7101", agents: "10.0.3.11:7201", admin: "10.0.3.11:7301", site: west}
@@ -24,6 +24,7 @@ audit-file: /var/lib/ha-arbiter/master/audit.jsonl
 # adoption: manual                  # a new group is only observed until 'hactl adopt'; automatic: it is adopted without a command
 durability: lossless                # lossless | bounded | available; for newly adopted groups ('hactl group set' changes existing ones)
 # on-no-sync-replica: wait          # lossless, with no sync replica left: wait | degrade (writes continue, no automatic failover) | block
+# survive: auto                     # host | site | auto: site if the members are in several (docs/how-to/survive-site-loss.md)
 # site-policy: any                  # where the next primary may be: any | prefer-same | same-only (docs/how-to/choose-primary.md)
 # catch-up-timeout-millis: 5000     # how long a failover waits for a preferred replica that is behind
 # sync-replica-timeout-millis: 10000 # how long commits wait for a sync replica before that applies

@@ -165,6 +165,14 @@ groups:
           summary: "Critical problem {{ $labels.code }}{{ if $labels.group }} in {{ $labels.group }}{{ end }}"
           description: "Run 'hactl status' for the message and 'hactl explain {{ $labels.code }}' for the fix."
           runbook_url: '{{ range query "arbiter:runbook:info" }}{{ .Labels.url }}{{ end }}#troubleshooting'
+      - alert: ArbiterCannotSurviveSite
+        expr: max by (group) (ha_problems{severity="warning", code=~"SITE_LOSS_NOT_SURVIVED|WRITES_IN_ONE_SITE"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Group {{ $labels.group }} would not survive the loss of a site"
+          description: "Its policy says that it must. Run 'hactl why {{ $labels.group }}' for the site and the cause."
+          runbook_url: '{{ range query "arbiter:runbook:info" }}{{ .Labels.url }}{{ end }}#site_loss_not_survived'
       - alert: ArbiterAgentDisconnected
         expr: ha_agent_masters_connected < 2
         for: 30s

@@ -555,6 +555,29 @@ tests:
       - eval_time: 4m
         alertname: ArbiterAuditFailing
         exp_alerts: []
+  - name: ArbiterCannotSurviveSite fires
+    interval: 10s
+    input_series:
+      - *master
+      - {series: 'ha_problems{group="shop", code="WRITES_IN_ONE_SITE", severity="warning", instance="m1"}', values: '1x20 stale'}
+      - {series: 'ha_problems{group="shop", code="SITE_LOSS_NOT_SURVIVED", severity="warning", instance="m1"}', values: '_x20 1x20'}
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: ArbiterCannotSurviveSite
+        exp_alerts:
+          - exp_labels: {group: "shop", severity: "warning"}
+            exp_annotations:
+              summary: "Group shop would not survive the loss of a site"
+              description: "Its policy says that it must. Run 'hactl why shop' for the site and the cause."
+              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#site_loss_not_survived"
+  - name: ArbiterCannotSurviveSite is quiet
+    interval: 10s
+    input_series:
+      - {series: 'ha_problems{group="shop", code="WRITES_IN_ONE_SITE", severity="info", instance="m1"}', values: '1x40'}
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: ArbiterCannotSurviveSite
+        exp_alerts: []
   - name: ArbiterBackupFailing fires
     interval: 10s
     input_series:

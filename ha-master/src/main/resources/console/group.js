@@ -22,7 +22,7 @@ const healthOf = member => member.healthy ? 'ok' : member.state === 'running' ? 
 /** @param {any} member */
 function describe(member) {
   if (member.role === 'primary') return `primary, ${member.writes.writable ? '' : 'not '}writable`;
-  return member.healthy ? `${member.role}, ${duration(member.replication.lagMillis)} behind` : `${member.role}, ${member.state}`;
+  return member.healthy ? `${member.writes.ackRole === 'sync' ? 'sync ' : ''}${member.role}, ${duration(member.replication.lagMillis)} behind` : `${member.role}, ${member.state}`;
 }
 
 /** One column per site, with the primary on top. A line connects each source to its replicas. @param {any[]} members */
@@ -65,10 +65,10 @@ function memberMenu(group, member) {
 }
 
 /** @param {any} group */
-const members = group => table('Members', ['Member', 'Site', 'Role', 'State', 'Writable', 'Version', '#Promotion priority', 'Applied position', '#Lag', `#${group.guarantees.unit || 'Transactions'} behind`, '#To apply', '#Last seen', '#Lease', 'Actions'],
+const members = group => table('Members', ['Member', 'Site', 'Role', 'State', 'Writable', 'Acks', 'Version', '#Promotion priority', 'Applied position', '#Lag', `#${group.guarantees.unit || 'Transactions'} behind`, '#To apply', '#Last seen', '#Lease', 'Actions'],
   group.members.map(member => [
     html`${member.name} ${links({member: member.name, group: group.name, site: member.site})}`, member.site, member.role,
-    html`<span class="state ${healthOf(member)}">${SYMBOLS[healthOf(member)]}${member.state}</span>`, member.state === 'unreachable' ? '?' : member.writes.writable ? 'yes' : 'no', member.version, member.promotionPriority || 'never',
+    html`<span class="state ${healthOf(member)}">${SYMBOLS[healthOf(member)]}${member.state}</span>`, member.state === 'unreachable' ? '?' : member.writes.writable ? 'yes' : 'no', member.writes.ackRole || '–', member.version, member.promotionPriority || 'never',
     position(member.replication.applied), duration(member.replication.lagMillis),
     member.replication.transactionsBehind ?? '–', member.replication.transactionsToApply ?? '–', member.agent.lastSeenMillisAgo == null ? 'never' : `${duration(member.agent.lastSeenMillisAgo)} ago`,
     member.writes.leaseRemainingMillis > 0 ? duration(member.writes.leaseRemainingMillis) : '–', memberMenu(group, member)]));

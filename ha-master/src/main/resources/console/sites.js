@@ -4,9 +4,11 @@ import {button, immediateButton, sitePlan} from './dialog.js';
 import {fleetStatus, poll} from './api.js';
 import {stalePrefix} from './page.js';
 import {links} from './share.js';
-import {MAX_ROWS, count, groupLink, omittedRows, placeholder, problem, sitePath, table, timestamp, worstFirst} from './format.js';
+import {MAX_ROWS, count, duration, groupLink, omittedRows, placeholder, problem, sitePath, table, timestamp, worstFirst} from './format.js';
 
 const STAGES = {'': '', evacuating: 'Evacuating', stopped: 'Evacuation stopped', failing_back: 'Failing back', failback_stopped: 'Failback stopped'};
+
+const OUTCOMES = {stops: 'Stops', unknown: 'Unknown', 'fails-over': 'Fails over', continues: 'Continues', unaffected: 'Unaffected'};
 
 /** The number of groups with no reachable member in this site. @param {string} site */
 const unreachableGroups = site => fleetStatus().data?.groups.filter(group => group.health.unreachableSites.includes(site)).length ?? 0;
@@ -18,12 +20,14 @@ export function sites() {
   if (!status.sites.length) return html`<h1>No sites yet</h1><p>A site appears with the first adopted group that has a member there.</p>`;
   const primariesWithProblems = site => status.groups.filter(group => group.site === site && ['down', 'degraded'].includes(group.state)).length;
   const unhealthyMembers = site => status.groups.flatMap(group => group.health.unhealthySites).filter(name => name === site.name).length;
+  const masterSites = [...new Set(status.masters.map(master => master.site))].filter(name => name && !status.sites.some(site => site.name === name));
   const unreachable = status.sites.filter(site => unreachableGroups(site.name)).map(site => site.name);
   return html`<h1 class=${unreachable.length ? 'degraded' : ''}>${stalePrefix()}${unreachable.length ? `Members in ${unreachable.join(' and ')} are unreachable` : `${status.sites.length === 1 ? 'The site is' : `All ${status.sites.length} sites are`} reachable`}</h1>
     ${table('Sites', ['Site', '#Primaries', '#Members', '#Unhealthy members', '#Primaries with problems', '#Unreachable groups', 'State', 'Actions'], status.sites.map(site => [
       html`<a href=${sitePath(site.name)}>${site.name}</a>`, site.primaries, site.members, unhealthyMembers(site), primariesWithProblems(site.name), unreachableGroups(site.name),
       [site.paused ? '‖ Paused' : '', STAGES[site.evacuation] ?? site.evacuation].filter(Boolean).join(', ') || '–',
-      html`${button(site.paused ? 'resume' : 'pause', {site: site.name})}${button('evacuate', {site: site.name})}`]))}`;
+      html`${button(site.paused ? 'resume' : 'pause', {site: site.name})}${button('evacuate', {site: site.name})}`]))}
+    ${masterSites.length ? html`<p>Only masters are in ${masterSites.map((name, i) => html`${i ? ', ' : ''}<a href=${sitePath(name)}>${name}</a>`)}.</p>` : nothing}`;
 }
 
 /** The problems of the site's members, and of the groups whose primary is in the site. Those with the same code share one entry. @param {string} site */
@@ -38,7 +42,23 @@ function siteProblems(site) {
       ${omittedRows(related.length, 'hactl status')}</details>`}</li>`)}</ul>` : nothing;
 }
 
-/** One site: its problems, which groups would move, and which have moved. @param {string} name */
+/** What the loss of the site would do. Groups that are unaffected are only counted. @param {string} site */
+function siteLoss(site) {
+  const resource = poll(`/v1/sites/${encodeURIComponent(site)}/loss`, 5_000);
+  if (!resource.data) return html`<h2>If this site is lost</h2><p class="muted">${resource.error ?? 'Loading the forecast…'}</p>`;
+  const {masters, groups} = resource.data;
+  const affected = groups.filter(group => group.outcome !== 'unaffected');
+  const totals = [...Map.groupBy(groups, group => group.outcome)].map(([outcome, all]) => `${OUTCOMES[outcome]}: ${count(all.length, 'group')}. `);
+  return html`<h2>If this site is lost</h2>
+    <p class="site-loss">${totals}${masters.left.length} of ${count(masters.voters, 'master')} left: ${masters.kept ? 'a quorum' : html`<b class="state down">✕ no quorum</b>`}.
+      ${masters.withoutSite.length ? `Masters without a site are assumed to survive: ${masters.withoutSite.join(', ')}.` : nothing}</p>
+    ${affected.length ? table('Forecast', ['Group', 'Outcome', 'Acks afterwards', '#Longest wait', '~Data loss', '~Reason'], affected.slice(0, MAX_ROWS).map(group => [
+      groupLink(group.group), group.outcome === 'stops' ? html`<b class="state down">✕ ${OUTCOMES.stops}</b>` : OUTCOMES[group.outcome],
+      group.acks || '–', duration(group.waitMillis), group.loss, `${group.reason} ${group.remedy}`])) : nothing}
+    ${omittedRows(affected.length, `hactl plan --lose-site ${site}`)}`;
+}
+
+/** One site: its problems, which groups would move or have moved, and what its loss would do. @param {string} name */
 export function site(name) {
   const resource = poll(`/v1/sites/${encodeURIComponent(name)}`, 1_000);
   if (!resource.data) return placeholder(resource, name);
@@ -62,5 +82,6 @@ export function site(name) {
       ${evacuation ? html`${button('failback', subject)}${button('end-evacuation', subject)}` : nothing}${button(pause ? 'resume' : 'pause', subject)}${links(subject)}</p>
     ${moves.length ? table('Groups', ['Group', '#Priority', 'Primary', 'State', 'Target', '~Blocked by'],
       sorted.slice(0, MAX_ROWS).map(move => [groupLink(move.group), move.priority, move.primary, move.state, move.to ? `${move.to}, ${move.toSite}` : '–', move.problem])) : nothing}
-    ${omittedRows(moves.length, 'filter the fleet by this site')}`;
+    ${omittedRows(moves.length, 'filter the fleet by this site')}
+    ${siteLoss(name)}`;
 }

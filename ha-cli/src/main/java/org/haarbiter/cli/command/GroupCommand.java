@@ -38,7 +38,7 @@ import picocli.CommandLine.Parameters;
         })
 final class GroupCommand extends ParentCommand {
     static final List<String> HEADERS =
-            List.of("GROUP", "ENGINE", "STATE", "PRIMARY", "ADDRESS", "EPOCH", "HEALTHY", "LAG", "DNS");
+            List.of("GROUP", "ENGINE", "STATE", "PRIMARY", "ADDRESS", "EPOCH", "HEALTHY", "LAG", "DNS", "ACKS FROM");
 
     static String table(TablePrinter printer, List<GroupSummary> groups) {
         return groups.isEmpty()
@@ -56,7 +56,8 @@ final class GroupCommand extends ParentCommand {
                 Long.toString(group.epoch()),
                 group.health().healthyMembers() + "/" + group.health().members(),
                 TablePrinter.duration(group.health().maxLagMillis()),
-                group.dns());
+                group.dns(),
+                TablePrinter.orDash(String.join(",", group.health().syncReplicas())));
     }
 
     @Command(name = "list", description = "Lists all groups, one per line.")
@@ -144,7 +145,8 @@ final class GroupCommand extends ParentCommand {
                 "Shows one group in detail: members, positions, lease and DNS.",
                 "BEHIND is what a replica has not yet received from the primary, and TO APPLY is what"
                         + " it has received but not applied. WRITES shows whether the member is writable, and"
-                        + " since which epoch. LEASE is how long the primary may stay writable without a renewal."
+                        + " since which epoch. ACKS shows whether a replica acknowledges commits."
+                        + " LEASE is how long the primary may stay writable without a renewal."
             })
     static final class Show extends ArbiterCommand {
         @Parameters(paramLabel = "GROUP", description = "The group's name.")
@@ -208,6 +210,7 @@ final class GroupCommand extends ParentCommand {
                             "ROLE",
                             "STATE",
                             "WRITES",
+                            "ACKS",
                             "LAG",
                             "BEHIND",
                             "TO APPLY",
@@ -251,6 +254,7 @@ final class GroupCommand extends ParentCommand {
                     member.role(),
                     member.state(),
                     writeState(member),
+                    TablePrinter.orDash(member.writes().ackRole()),
                     TablePrinter.duration(member.replication().lagMillis()),
                     formatCount(member.replication().transactionsBehind(), unit),
                     formatCount(member.replication().transactionsToApply(), unit),

@@ -78,9 +78,10 @@ final class StatusCommand extends ArbiterCommand {
                     master.name(),
                     master.state(),
                     TablePrinter.orDash(master.raft()),
-                    TablePrinter.orDash(master.admin())));
+                    TablePrinter.orDash(master.admin()),
+                    TablePrinter.orDash(master.site())));
         }
-        out.print(printer.table(List.of("MASTER", "STATE", "RAFT", "ADMIN"), masters));
+        out.print(printer.table(List.of("MASTER", "STATE", "RAFT", "ADMIN", "SITE"), masters));
         out.println();
         List<GroupSummary> listed = status.groups();
         if (listed.size() > MAX_LISTED_GROUPS) {

@@ -24,7 +24,7 @@ public record TablePrinter(boolean colored) {
     public String state(String value) {
         return switch (value.strip()) {
             case "ok", "running", "leader", "served", "matches", "completed", "fires" -> colorize(GREEN, value);
-            case "down", "dead", "hung", "unreachable", "critical" -> colorize(RED, value);
+            case "down", "dead", "hung", "unreachable", "critical", "stops" -> colorize(RED, value);
             case "degraded",
                     "switching",
                     "not-adopted",

@@ -327,7 +327,8 @@ class HactlTest {
                         "Replica fails: true",
                         "Primary and a replica fail: false",
                         "Primary's agent fails: true",
-                        "Masters lose quorum: true");
+                        "Masters lose quorum: true",
+                        "Site north is lost: false");
 
         assertThat(hactl("fence", "orders", "db-3", REASON).code()).isZero();
 

@@ -47,6 +47,7 @@ import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.PeerLeaseStatus;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ReplicationStatus;
+import org.haarbiter.common.model.RoleGoal;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ServerStatus;
 import org.haarbiter.common.model.TargetRole;
@@ -141,6 +142,8 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
         long term;
         long epoch;
         List<String> peerNames = List.of();
+        EpochStamp stamp = EpochStamp.NONE;
+        boolean acksDisabled;
 
         Server(String group, String name, HostPort address, @Nullable HostPort source) {
             this.group = group;
@@ -159,6 +162,9 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
                 return;
             }
             boolean primary = goal.role() == TargetRole.PRIMARY;
+            acksDisabled = goal.target() instanceof RoleGoal.Replica replica && !replica.sendsAcks();
+            // Only a replica that leaves the sync set must confirm which decision it knows.
+            stamp = acksDisabled ? goal.stamp() : EpochStamp.NONE;
             writable = primary;
             writableEpoch = primary ? goal.epoch() : 0;
             fencedEpoch = primary ? 0 : goal.epoch();
@@ -189,7 +195,7 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
                             MemberReport.DataStatus.COMPLETE,
                             100,
                             new PeerLeaseStatus(new HostPort("127.0.0.1", 7401), peerNames, epoch, false, -1),
-                            new AgentStatus(EpochStamp.NONE, 0, 0, "", false),
+                            new AgentStatus(stamp, 0, 0, "", acksDisabled),
                             watchdog,
                             null,
                             List.of(),
@@ -280,7 +286,7 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
         for (int round = 0; quietRounds < QUIET_ROUNDS && round < 50; round++) {
             for (Server server : servers.values()) {
                 if (server.sendsHeartbeats) {
-                    arbiter.recordHeartbeat(server.heartbeat(2 - outOfServiceCount(server.group)), System.nanoTime());
+                    arbiter.recordHeartbeat(server.heartbeat(2 - notAckingCount(server.group)), System.nanoTime());
                 }
             }
             quietRounds++;
@@ -319,11 +325,11 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
         }
     }
 
-    /** The number of replicas that an operator has taken out of service and that have applied that goal. */
-    private int outOfServiceCount(String name) {
+    /** The number of replicas that have applied a goal without acks, or one that takes them out of service. */
+    private int notAckingCount(String name) {
         Group group = state.group(name);
         return (int) servers.subMap(name + "/", name + "/~").values().stream()
-                .filter(s -> group != null && group.isOutOfService(s.name) && s.source == null)
+                .filter(s -> s.acksDisabled || (group != null && group.isOutOfService(s.name) && s.source == null))
                 .count();
     }
 
@@ -409,7 +415,7 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
     private void sendHeartbeats(String group) {
         for (Server server : servers.subMap(group + "/", group + "/~").values()) {
             if (server.sendsHeartbeats) {
-                arbiter.recordHeartbeat(server.heartbeat(2 - outOfServiceCount(group)), System.nanoTime());
+                arbiter.recordHeartbeat(server.heartbeat(2 - notAckingCount(group)), System.nanoTime());
             }
         }
     }

@@ -53,6 +53,7 @@ public record GroupSummary(
      *
      * @param members the number of known or registered members
      * @param healthyMembers the number of members that are reachable, running and fulfilling their role
+     * @param syncReplicas the replicas that acknowledge commits; empty if commits wait for none
      * @param maxLagMillis the largest lag among the replicas; null if unknown
      * @param unreachableSites the sites in which all of the group's members are unreachable
      * @param unhealthySites the site of each unhealthy member, one element per member
@@ -61,11 +62,13 @@ public record GroupSummary(
     public record Health(
             int members,
             int healthyMembers,
+            List<String> syncReplicas,
             @Nullable Long maxLagMillis,
             List<String> unreachableSites,
             List<String> unhealthySites,
             SortedMap<String, String> problemSites) {
         public Health {
+            syncReplicas = List.copyOf(syncReplicas);
             unreachableSites = List.copyOf(unreachableSites);
             unhealthySites = List.copyOf(unhealthySites);
             problemSites = Collections.unmodifiableSortedMap(new TreeMap<>(problemSites));
@@ -86,6 +89,7 @@ public record GroupSummary(
         Health updatedHealth = new Health(
                 health.members(),
                 health.healthyMembers(),
+                health.syncReplicas(),
                 maxLagMillis,
                 health.unreachableSites(),
                 health.unhealthySites(),

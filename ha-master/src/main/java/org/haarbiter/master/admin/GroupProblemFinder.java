@@ -112,6 +112,7 @@ final class GroupProblemFinder {
         if (group != null && readiness != null && readiness.blockers().isEmpty()) {
             findBlockedWritesAfterFailover(group);
         }
+        problems.addAll(SiteProblemFinder.find(observed, masterInfo.placement()));
         problems.replaceAll(problem -> problem.subject().isEmpty() ? problem.withSubject(name) : problem);
         problems.sort(Problem.WORST_FIRST);
         return new Diagnosis(state, problems);
@@ -361,7 +362,7 @@ final class GroupProblemFinder {
 
     /** Reports a failover that would succeed but leave the new primary without a sync replica, unless the operator has chosen a policy. */
     private void findBlockedWritesAfterFailover(Group adoptedGroup) {
-        List<Member> replicas = observed.reachableReplicas();
+        List<Member> replicas = observed.suitableReplicas();
         if (!adoptedGroup.isLosslessByAcks()
                 || adoptedGroup.policy().onNoSyncReplica() != NoSyncReplicaPolicy.WAIT
                 || replicas.size() != 1

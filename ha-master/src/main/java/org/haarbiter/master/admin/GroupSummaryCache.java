@@ -4,6 +4,7 @@ import java.util.HashMap;
 import java.util.Map;
 import org.haarbiter.common.api.GroupState;
 import org.haarbiter.common.api.GroupSummary;
+import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.master.core.Arbiter;
 
 /**
@@ -50,7 +51,9 @@ public final class GroupSummaryCache {
         GroupSummary summary = new GroupViewBuilder(arbiter, masterInfo, group, nowNanos, timestampMillis).summary();
         if (isEnabled(arbiter)
                 && summary.state().equals(GroupState.OK.label())
-                && summary.problems().isEmpty()) {
+                // The masters' placement can give this problem to every group, permanently.
+                && summary.problems().stream()
+                        .allMatch(problem -> problem.code() == ProblemCode.SITE_LOSS_NOT_SURVIVED)) {
             healthyGroups.put(group, new CachedSummary(summary, nowNanos));
         } else {
             healthyGroups.remove(group);

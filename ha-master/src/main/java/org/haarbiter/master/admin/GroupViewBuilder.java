@@ -31,6 +31,7 @@ import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.Explanation;
 import org.haarbiter.master.core.rules.Readiness;
+import org.haarbiter.master.core.state.AckRole;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.OperatorOverrides;
@@ -94,6 +95,7 @@ final class GroupViewBuilder {
                 new GroupSummary.Health(
                         members.size() + snapshot.pendingMembers().size(),
                         (int) members.stream().filter(MemberView::healthy).count(),
+                        syncReplicas(),
                         Views.nullIfUnknown(lag),
                         unreachableSites(),
                         members.stream()
@@ -138,6 +140,15 @@ final class GroupViewBuilder {
                 ? null
                 : cached.withLagAndLastSwitch(
                         Views.nullIfUnknown(lag), masterInfo.lastSwitch().apply(cached.name()));
+    }
+
+    private List<String> syncReplicas() {
+        return group == null || !group.commitsWait()
+                ? List.of()
+                : members.stream()
+                        .filter(member -> member.writes().ackRole().equals(Views.label(AckRole.SYNC)))
+                        .map(MemberView::name)
+                        .toList();
     }
 
     private List<AddressChange> addressChanges() {
@@ -254,7 +265,14 @@ final class GroupViewBuilder {
             rules.add(new WhyView.RuleView(e.rule().name(), e.rule().description(), e.outcome(), e.message()));
         }
         return new WhyView(
-                name, state.label(), summaryMessage(), guarantees.describe(), streamStats(), problems, null, rules);
+                name,
+                state.label(),
+                summaryMessage(),
+                guarantees.describe(masterInfo.placement()),
+                streamStats(),
+                problems,
+                null,
+                rules);
     }
 
     /** Each member's stream progress and counters. Only for stream-fed groups. */

@@ -11,7 +11,10 @@ import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.QuorumLossPolicy;
 import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.rules.MasterPlacement;
 import org.haarbiter.master.core.rules.Readiness;
+import org.haarbiter.master.core.rules.SiteLossForecast;
+import org.haarbiter.master.core.rules.SyncSetPlanner;
 import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
@@ -38,8 +41,8 @@ final class GuaranteeDescriber {
         this.reports = observed.reports();
     }
 
-    /** Returns one guarantee for each kind of failure; none until the group is adopted. */
-    List<Guarantee> describe() {
+    /** Returns one guarantee for each kind of failure and for each site; none until the group is adopted. */
+    List<Guarantee> describe(MasterPlacement masters) {
         if (group == null || readiness == null) {
             return List.of();
         }
@@ -50,13 +53,30 @@ final class GuaranteeDescriber {
             guarantees.add(replicaFailure(group));
             guarantees.add(doubleFailure(group, readiness, primaryFailure));
         }
-        if (!group.protocol().usesLeases()) {
+        if (group.protocol().usesLeases()) {
+            guarantees.add(agentFailure(group));
+            guarantees.add(quorumLoss(group));
+        } else {
             guarantees.addAll(shardGuarantees(group));
-            return guarantees;
         }
-        guarantees.add(agentFailure(group));
-        guarantees.add(quorumLoss(group));
+        observed.siteLosses(masters).forEach((site, forecast) -> guarantees.add(siteLoss(site, forecast)));
         return guarantees;
+    }
+
+    private Guarantee siteLoss(String site, SiteLossForecast forecast) {
+        Long waitMillis = forecast.waitMillis();
+        String loss = switch (forecast.outcome()) {
+            case STOPS -> "write availability" + (forecast.loss().equals(NOTHING) ? "" : ", and " + forecast.loss());
+            case CONTINUES ->
+                waitMillis == null || waitMillis == 0 ? NOTHING : "write availability, for " + seconds(waitMillis);
+            case FAILS_OVER, UNAFFECTED, UNKNOWN -> forecast.loss();
+        };
+        return new Guarantee(
+                "Site " + site + " is lost",
+                forecast.survives(),
+                loss,
+                !forecast.survives() && snapshot.adopted().mustSurviveSite(),
+                forecast.reason());
     }
 
     /** The failures in which a Redis Cluster shard depends on its cluster's own failover. */
@@ -85,7 +105,7 @@ final class GuaranteeDescriber {
             return new Guarantee(failure, false, WRITES_UNTIL_OPERATOR, true, reason + durability);
         }
         String failover = "Automatic failover to " + String.join(" or ", ready.candidates());
-        if (blocksWritesWith(adoptedGroup, observed.reachableReplicas().size() - 1)) {
+        if (blocksWritesAfterFailover(adoptedGroup, 1)) {
             return new Guarantee(
                     failure,
                     false,
@@ -115,11 +135,11 @@ final class GuaranteeDescriber {
         }
         if (ready.spareReplicas() < 1 || ready.candidates().size() < 2) {
             String needed = ready.spareReplicas() < 1
-                    ? "every reachable replica."
+                    ? "every reachable " + (adoptedGroup.commitsWait() ? "sync " : "") + "replica."
                     : ready.candidates().get(0) + ", the only eligible replica.";
             return new Guarantee(failure, false, WRITES_UNTIL_REPLICA, false, "A failover needs " + needed);
         }
-        if (blocksWritesWith(adoptedGroup, observed.reachableReplicas().size() - 2)) {
+        if (blocksWritesAfterFailover(adoptedGroup, 2)) {
             return new Guarantee(
                     failure,
                     false,
@@ -149,6 +169,17 @@ final class GuaranteeDescriber {
         if (attached > required) {
             return new Guarantee(failure, true, NOTHING, false, detail);
         }
+
+        if (adoptedGroup.syncSet().stream().anyMatch(replica -> SyncSetPlanner.hasStandIn(snapshot, replica.name()))) {
+            detail += " An asynchronous replica takes its place.";
+            return new Guarantee(
+                    failure,
+                    true,
+                    "write availability, for up to "
+                            + Views.seconds(snapshot.settings().waits().standInDelayNanos()),
+                    false,
+                    detail);
+        }
         if (observed.pause() != null) {
             detail += " The required acks are not lowered during a pause.";
             return new Guarantee(failure, false, WRITES_UNTIL_REPLICA, true, detail);
@@ -159,6 +190,12 @@ final class GuaranteeDescriber {
         String timeout = seconds(snapshot.settings().waits().syncReplicaTimeoutMillis());
         detail += " The required acks are lowered after sync-replica-timeout-millis.";
         return new Guarantee(failure, true, "write availability, for " + timeout, true, detail);
+    }
+
+    /** True if a new primary accepts no writes once this many replicas have been promoted or lost. */
+    private boolean blocksWritesAfterFailover(Group adoptedGroup, int goneReplicas) {
+        return adoptedGroup.commitsWait()
+                && blocksWritesWith(adoptedGroup, observed.suitableReplicas().size() - goneReplicas);
     }
 
     /** True if a primary with this number of replicas accepts no writes until another one is back. */
@@ -177,8 +214,8 @@ final class GuaranteeDescriber {
                 yield adoptedGroup.requiredAcks() == 0
                         ? "The group is not lossless now."
                         : "Every commit waits for " + adoptedGroup.requiredAcks() + " of "
-                                + replicas(adoptedGroup.replicas().size()) + ", so a failover needs "
-                                + adoptedGroup.requiredSeals() + " of them.";
+                                + replicas(adoptedGroup.syncSet().size()) + describeSyncSet(adoptedGroup)
+                                + ", so a failover needs " + adoptedGroup.requiredSeals() + " of them.";
             }
             case BOUNDED -> "Only a replica within the lag limits is promoted" + describeLaggingReplicas() + ".";
             case AVAILABLE -> "The audit log records the known loss.";
@@ -186,6 +223,14 @@ final class GuaranteeDescriber {
         return adoptedGroup.protocol().supportsMinReplicas()
                 ? text + " A client that must not lose a write sends WAIT 1 after it."
                 : text;
+    }
+
+    /** The names of the sync replicas, as a suffix; empty if all replicas are. */
+    private static String describeSyncSet(Group adoptedGroup) {
+        List<String> names = adoptedGroup.syncSet().stream().map(Member::name).toList();
+        return names.isEmpty() || names.size() == adoptedGroup.replicas().size()
+                ? ""
+                : " (" + String.join(", ", names) + ")";
     }
 
     private static String replicas(int count) {

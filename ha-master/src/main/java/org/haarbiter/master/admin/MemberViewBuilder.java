@@ -13,6 +13,8 @@ import org.haarbiter.master.core.observed.EligibilityCheck;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.CandidateRanking;
+import org.haarbiter.master.core.rules.SyncSetPlanner;
+import org.haarbiter.master.core.state.AckRole;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.jspecify.annotations.Nullable;
@@ -69,7 +71,8 @@ final class MemberViewBuilder {
                         report.writableEpoch(),
                         observed.leaseRemainingMillis(member),
                         report.syncReplicas() < 0 ? null : report.syncReplicas(),
-                        report.requiredAcks() < 0 ? null : report.requiredAcks()),
+                        report.requiredAcks() < 0 ? null : report.requiredAcks(),
+                        ackRole(recorded, role)),
                 new MemberView.Replication(
                         source(report),
                         report.receiving(),
@@ -105,6 +108,13 @@ final class MemberViewBuilder {
                 problemFinder.find(member, recorded, role));
     }
 
+    private String ackRole(@Nullable Member recorded, String role) {
+        if (group == null || recorded == null || !role.equals("replica")) {
+            return "";
+        }
+        return Views.label(SyncSetPlanner.appliesTo(group) ? recorded.ackRole() : AckRole.ASYNC);
+    }
+
     private MemberView unreportedMemberView(String member, @Nullable Member recorded, String role) {
         MemberReport unconnected = snapshot.unconnected().get(member);
         return new MemberView(
@@ -119,7 +129,8 @@ final class MemberViewBuilder {
                 unconnected != null ? Views.label(unconnected.state()) : "unreachable",
                 false,
                 "",
-                new MemberView.Writes(false, 0, 0, 0, observed.leaseRemainingMillis(member), null, 0),
+                new MemberView.Writes(
+                        false, 0, 0, 0, observed.leaseRemainingMillis(member), null, 0, ackRole(recorded, role)),
                 new MemberView.Replication("", false, false, "", "", null, null, null),
                 new MemberView.Agent(null, recorded != null && recorded.electable(), "", null),
                 new MemberView.VirtualIps(List.of(), false),

@@ -3,6 +3,7 @@ package org.haarbiter.master.admin;
 import java.util.List;
 import java.util.SortedMap;
 import java.util.SortedSet;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ServerState;
@@ -11,8 +12,11 @@ import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.AdoptionCheck;
 import org.haarbiter.master.core.rules.Explanation;
+import org.haarbiter.master.core.rules.MasterPlacement;
 import org.haarbiter.master.core.rules.Readiness;
 import org.haarbiter.master.core.rules.Rule;
+import org.haarbiter.master.core.rules.SiteLossForecast;
+import org.haarbiter.master.core.rules.SyncSetPlanner;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.MembershipStatus;
@@ -112,6 +116,24 @@ final class ObservedGroup {
                 : group.replicas().stream()
                         .filter(m -> isInState(ServerState.RUNNING, m.name()))
                         .toList();
+    }
+
+    /** The reachable replicas that acknowledge commits, or would if the others failed. */
+    List<Member> suitableReplicas() {
+        return reachableReplicas().stream()
+                .filter(replica ->
+                        !SyncSetPlanner.appliesTo(snapshot.adopted()) || SyncSetPlanner.isSuitable(snapshot, replica))
+                .toList();
+    }
+
+    /** The forecast for the loss of each site that has a master or a member of the adopted group. */
+    SortedMap<String, SiteLossForecast> siteLosses(MasterPlacement masters) {
+        TreeSet<String> sites = new TreeSet<>(masters.sites().values());
+        sites.remove("");
+        snapshot.adopted().members().values().forEach(member -> sites.add(member.site()));
+        TreeMap<String, SiteLossForecast> forecasts = new TreeMap<>();
+        sites.forEach(site -> forecasts.put(site, SiteLossForecast.of(snapshot, masters, site)));
+        return forecasts;
     }
 
     boolean isPrimaryWritable() {

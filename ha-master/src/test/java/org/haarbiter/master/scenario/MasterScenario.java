@@ -346,6 +346,8 @@ final class MasterScenario {
                                 "after a restore"));
             case "truncation" -> printTruncation(line.argument(0, "member"));
             case "problems" -> printProblems(line);
+            case "guarantees" -> printGuarantees(line);
+
             case "sources" -> printSources(line);
             case "dns" -> printDns(line);
             case "resolved" ->
@@ -979,6 +981,20 @@ final class MasterScenario {
                 List.of());
     }
 
+    private void printGuarantees(ScenarioLine line) {
+        line.requireAtMost(0);
+        try {
+            Views.explain(requireLeader(line), masterInfo(List.of("m1")), GROUP, nanos(), wallMillis())
+                    .guarantees()
+                    .stream()
+                    .filter(row -> !row.failure().contains("agent"))
+                    .forEach(row -> print(row.failure() + ": " + (row.survived() ? "survived" : "not survived")
+                            + (row.warning() ? " (warning)" : "") + "; loses " + row.loss() + ". " + row.detail()));
+        } catch (AdminException e) {
+            throw line.error("the group can't be read: " + e.getMessage());
+        }
+    }
+
     private void printSources(ScenarioLine line) {
         line.requireAtMost(0);
         try {
@@ -1010,7 +1026,12 @@ final class MasterScenario {
     /** The optional arguments are the hosts of the masters. */
     private void printProblems(ScenarioLine line) {
         GroupSummary summary = new GroupSummaryCache()
-                .get(requireLeader(line), masterInfo(line.arguments()), GROUP, nanos(), wallMillis());
+                .get(
+                        requireLeader(line),
+                        masterInfo(line.arguments().isEmpty() ? List.of("m1", "m2", "m3") : line.arguments()),
+                        GROUP,
+                        nanos(),
+                        wallMillis());
         print("the group is " + summary.state());
         summary.problems().forEach(this::print);
     }

@@ -3,13 +3,22 @@ package org.haarbiter.master.scenario;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import org.haarbiter.common.scenario.ScenarioLine;
 import org.haarbiter.master.core.observed.PeerLivenessReport.MemberName;
+import org.haarbiter.master.core.rules.MasterPlacement;
 import org.haarbiter.master.core.rules.Rule;
 import org.haarbiter.master.core.rules.ShardRules;
+import org.haarbiter.master.core.rules.SiteLossForecast;
+import org.haarbiter.master.core.rules.SiteLossForecast.Outcome;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.SwitchEntries;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Two shards of one Redis Cluster, among the fixture's other groups. */
 class ShardElectionTest extends TenGroupFixture {
@@ -41,6 +50,31 @@ class ShardElectionTest extends TenGroupFixture {
             agents.put(new MemberName(shard, "a"), ScenarioAgent.ofShard(shard, "a", null, primaries));
             agents.put(new MemberName(shard, "b"), ScenarioAgent.ofShard(shard, "b", "a", primaries));
         }
+    }
+
+    /** The primary of s1 is in the north, and all other nodes of s1 and s2 are in the south. */
+    @ParameterizedTest
+    @CsvSource({"3, false, FAILS_OVER, UNAFFECTED", "2, false, STOPS, STOPS", "2, true, FAILS_OVER, UNAFFECTED"})
+    void forecastNeedsMajorityOfPrimariesOrTakeover(int primaries, boolean leases, Outcome first, Outcome second) {
+        addShards(primaries);
+        moveSouth("s1", "b");
+        moveSouth("s2", "a");
+        moveSouth("s2", "b");
+        for (int i = 0; leases && i < SHARDS.size(); i++) {
+            agent(new MemberName(SHARDS.get(i), "a")).useLeases(i + 1, 2);
+            agent(new MemberName(SHARDS.get(i), "b")).useLeases(i + 1, 2);
+        }
+        advance(15_000);
+        MasterPlacement masters = new MasterPlacement(new TreeMap<>(Map.of("m1", "west")), new TreeSet<>());
+
+        assertThat(SHARDS)
+                .map(shard -> SiteLossForecast.of(arbiter.snapshot(shard, nanos(), nowMillis), masters, "north")
+                        .outcome())
+                .containsExactly(first, second);
+    }
+
+    private void moveSouth(String shard, String member) {
+        agent(new MemberName(shard, member)).set(new ScenarioLine("", 1, List.of("heartbeat")), "site", "south");
     }
 
     @Test

@@ -60,13 +60,13 @@ final class FreezePolicy {
     /**
      * True if a member of an adopted group has failed. A switchover or a change of its policy or traffic classes may
      * then be the remedy, such as allowing writes without a sync replica. That includes a member that an operator has
-     * fenced or put in downtime, which are common responses to its failure. Too few replicas for the required
+     * fenced or put in downtime, which are common responses to its failure. Too few sync replicas for the required
      * acks, and a primary without its virtual IP, are outages too.
      */
     static boolean hasFault(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
         return !snapshot.isPrimaryHealthy()
-                || group.replicas().size() < group.requiredAcks()
+                || group.syncSet().size() < group.requiredAcks()
                 || lacksVirtualIp(snapshot.reportOf(group.primary()))
                 || group.members().values().stream()
                         .filter(member -> !member.name().equals(group.primary()))

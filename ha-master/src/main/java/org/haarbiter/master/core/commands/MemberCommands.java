@@ -199,9 +199,19 @@ final class MemberCommands {
                         command.reason(),
                         snapshot.timestampMillis()),
                 name + " is taken out of service"
+                        + (isLastRemoteAck(group, member)
+                                ? "; until it is back, new writes are only in site "
+                                        + group.primaryMember().site()
+                                : "")
                         + (hasOtherCandidate
                                 ? ""
                                 : "; no other member could be promoted if " + group.primary() + " failed"));
+    }
+
+    private static boolean isLastRemoteAck(Group group, Member member) {
+        return group.commitsWait()
+                && group.mustSurviveSite()
+                && group.syncSet().stream().filter(group::isRemote).toList().equals(List.of(member));
     }
 
     static CommandOutcome unfence(GroupSnapshot snapshot, Group group, AdminCommand.Unfence command) {
@@ -299,9 +309,9 @@ final class MemberCommands {
         if (member.status() == MembershipStatus.IN_SYNC) {
             return CommandOutcome.rejected(command.member()
                     + (group.isOutOfService(command.member())
-                            ? " still counts as a sync replica: retry once the other replicas are known to have all its transactions"
+                            ? " still counts as a replica: retry once the other replicas are known to have all its transactions"
                                     + " (hactl why " + group.name() + ", rule MEMBER_OUT_OF_SYNC)"
-                            : " counts as a sync replica, and a rebuild discards its data: run hactl fence "
+                            : " counts as a replica, and a rebuild discards its data: run hactl fence "
                                     + group.name() + " " + command.member()
                                     + " first, then rebuild it with --no-wait, and unfence it"));
         }

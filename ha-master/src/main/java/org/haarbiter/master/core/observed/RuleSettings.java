@@ -72,7 +72,12 @@ public record RuleSettings(
      * @param adoptionDelayMillis how long an unambiguous topology must be stable before it is adopted
      * @param syncReplicaTimeoutMillis how long commits may block on missing acks before the required acks are lowered
      */
-    public record Waits(int drainTimeoutMillis, int adoptionDelayMillis, int syncReplicaTimeoutMillis) {}
+    public record Waits(int drainTimeoutMillis, int adoptionDelayMillis, int syncReplicaTimeoutMillis) {
+        /** How long a sync replica may fail before an asynchronous one takes its place, in ns. */
+        public long standInDelayNanos() {
+            return Nanos.ofMillis(syncReplicaTimeoutMillis) / 2;
+        }
+    }
 
     /** A copy with these policies. */
     public RuleSettings withPolicies(DefaultPolicies other) {

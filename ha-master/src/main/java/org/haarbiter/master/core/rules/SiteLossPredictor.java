@@ -140,13 +140,16 @@ final class SiteLossPredictor {
 
     /** Follows {@link SyncSetRule} and {@link SemiSyncRules#check}. */
     private SiteLossForecast withTooFewAcks(List<Member> left) {
-        String shortfall = "Too few replicas would be left for the writes of " + group.primary() + ".";
-        SiteLossForecast undecided = checkLeaderActs(shortfall + " ");
+        List<Member> acknowledging = left.isEmpty() && SyncSetPlanner.appliesTo(group) ? standIns() : left;
+        // A pause lets other replicas stand in, but does not lower the required acks.
+        boolean onlyStandIns = acknowledging.size() >= group.requiredAcks();
+        SiteLossForecast undecided = onlyStandIns && masters.keepsQuorum(site)
+                ? null
+                : checkLeaderActs("Too few replicas would be left for the writes of " + group.primary() + ". ");
         if (undecided != null) {
             return undecided;
         }
         long graceMillis = SyncSetRule.graceNanos(now) / 1_000_000;
-        List<Member> acknowledging = left.isEmpty() && SyncSetPlanner.appliesTo(group) ? standIns() : left;
         // The required acks are lowered by at least one in each timeout.
         long waitMillis = Math.max(graceMillis, (group.requiredAcks() - acknowledging.size()) * timeoutMillis());
         if (acknowledging.isEmpty()) {
@@ -222,7 +225,7 @@ final class SiteLossPredictor {
                     "A write may be acknowledged only by " + names(lostAcks)
                             + ", in the primary's site, so a failover could lose it.",
                     group.mustSurviveSite()
-                            ? new Remedy("Make sure that an electable replica in another site is replicating.", "")
+                            ? new Remedy("A local replica stops acknowledging once an electable one in another site has caught up.", "")
                             : Remedy.run(
                                     "To have every write in two sites",
                                     "group set " + group.name() + " --survive site"));

@@ -28,7 +28,7 @@ public final class SyncSetPlanner {
     private SyncSetPlanner() {}
 
     /** True if the leader chooses the group's sync replicas. In any other group, all replicas have the role {@code SYNC}. */
-    static boolean appliesTo(Group group) {
+    public static boolean appliesTo(Group group) {
         return group.protocol().gtidBased() && group.isLosslessByAcks();
     }
 

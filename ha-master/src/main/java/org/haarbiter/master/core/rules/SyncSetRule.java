@@ -76,7 +76,7 @@ final class SyncSetRule {
      * within that timeout.
      */
     static long graceNanos(GroupSnapshot snapshot) {
-        return Nanos.ofMillis(snapshot.settings().waits().syncReplicaTimeoutMillis()) / 2;
+        return snapshot.settings().waits().standInDelayNanos();
     }
 
     private @Nullable Fire add() {

@@ -177,7 +177,8 @@ class ConsoleCommandsIT {
 
     private void runAdminSetupCommands(int port) {
         navigate(GROUP_PAGE);
-        runCommand("set-policy", "", "drills", "kill");
+        runCommand("set-policy", "", "drills", "kill", "survive", "site");
+        browser.await("main", "Must survive\nsite");
         runCommand("set-traffic-class", "", "name", "reports");
         navigate("/dns");
         runCommand("set-records", "", "name", "www", "lines", "192.0.2.7");

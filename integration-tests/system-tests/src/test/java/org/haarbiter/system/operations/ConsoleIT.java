@@ -119,6 +119,8 @@ class ConsoleIT {
         assertThat(cells(browser, "Members", "Lag", deadMember))
                 .as("the lag of a dead member")
                 .containsExactly("\u2013");
+        browser.await(
+                "a sync replica", () -> cells(browser, "Members", "Acks", "").contains("sync"));
         assertThat(HactlRunner.capture(cluster, "pause", TestCluster.GROUP, "--reason", "a test")
                         .exitCode())
                 .isZero();
@@ -136,6 +138,8 @@ class ConsoleIT {
                         == 1);
         browser.click(By.linkText(cluster.servers().siteOf(cluster.database(deadMember))));
         browser.await(".causes", "SERVER_DOWN " + deadMember);
+        browser.await(".site-loss", " masters left: ");
+        browser.await("[aria-label=Forecast]", TestCluster.GROUP);
         browser.run("history.go(-2)");
         browser.await("[aria-label=Guarantees] tr:has(.degraded)", "Primary's agent fails");
         browser.await("the lag chart", () -> browser.text(".chart").contains("60 min"));
