@@ -117,8 +117,13 @@ public final class SyncSetPlanner {
             roles.put(
                     replica.name(), chosen.contains(replica) ? AckRole.SYNC : mayAck ? AckRole.LEAVING : AckRole.ASYNC);
         }
-        String lostSite =
-                chosen.isEmpty() ? lostOtherSite(group, group.member(candidate).site(), snapshot::isSilent) : null;
+        // After a recent partition, no heartbeat is overdue until the silence has lasted as long.
+        String lostSite = chosen.isEmpty()
+                ? lostOtherSite(
+                        group,
+                        group.member(candidate).site(),
+                        member -> snapshot.isSilent(member) || !snapshot.isFresh(member))
+                : null;
         return new InitialAcks(roles, lostSite == null ? "" : lostSite);
     }
 
