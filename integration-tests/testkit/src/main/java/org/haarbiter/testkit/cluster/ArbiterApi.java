@@ -183,12 +183,13 @@ public final class ArbiterApi {
 
     /**
      * Returns true if the group is steady, writable and published in DNS, all members are healthy and caught up, and
-     * the required acks are at the desired value.
+     * the sync set and the required acks are as desired.
      */
     public static boolean isRecovered(GroupView group, int members) {
         return group.phase().equals("steady")
                 && open(group)
                 && group.guarantees().requiredAcks() == group.guarantees().desiredAcks()
+                && hasDesiredSyncSet(group)
                 && group.members().stream().filter(MemberView::healthy).count() == members
                 && group.members().stream().noneMatch(m -> m.role().equals("out-of-sync") || !isCaughtUp(group, m))
                 // Wait for an Elasticsearch cluster to be compared with the primary, even if its settings exclude it
@@ -196,6 +197,29 @@ public final class ArbiterApi {
                 && group.members().stream()
                         .allMatch(m -> m.agent().electable() || m.problems().isEmpty())
                 && group.dns().state().equals("served");
+    }
+
+    /** True if every replica that could acknowledge does so, except those in the primary's site if the group must survive that site. */
+    private static boolean hasDesiredSyncSet(GroupView group) {
+        if (!group.guarantees().durability().startsWith("lossless")
+                || !group.engine().matches("mysql|mariadb")) {
+            return true;
+        }
+        String primarySite = group.members().stream()
+                .filter(m -> m.name().equals(group.primary()))
+                .findFirst()
+                .orElseThrow()
+                .site();
+        List<MemberView> suitable = group.members().stream()
+                .filter(m -> m.role().equals("replica") && m.agent().electable())
+                .filter(m -> m.problems().stream().noneMatch(problem -> problem.code() == ProblemCode.DELAYED_REPLICA))
+                .toList();
+        boolean remoteOnly =
+                !"host".equals(Objects.requireNonNull(group.settings()).policy().survive())
+                        && suitable.stream().anyMatch(m -> !m.site().equals(primarySite));
+        return suitable.stream()
+                .allMatch(m ->
+                        m.writes().ackRole().equals(remoteOnly && m.site().equals(primarySite) ? "async" : "sync"));
     }
 
     /**
