@@ -13,16 +13,18 @@ Needs root: each host is a network namespace. Timelines, and the logs of failed 
   --engine ENGINE          mysql (default), mariadb or redis.
   --seed N                 Determines the layouts and the faults, but not the servers' timing (default: random).
   --minutes N              Start episodes for this long (default: 10).
-  --sites SITE,SITE,...    north or south for each of 2 to 4 members, the primary first (default: random layouts;
+  --sites SITE,SITE,...    north, south or west for each of 2 to 4 members, the primary first (default: random layouts;
                            with --episode, north,north,south).
   --leader m1|m2|m3        The leader at the start of each episode. They are in the north, south and west.
+                           A list such as m1,m3 names one for each episode in turn.
   --episode FAULT,...      Run this episode instead of random ones; may be repeated. A fault is KIND:TARGET@START+SECONDS:
                              KIND     kill, hang, pause, power-off, restart, kill-agent, switchover, isolate, drop-inbound,
-                                      drop-outbound, cut-members, cut-masters or packet-loss
-                             TARGET   primary, replica1 to replica3, leader, follower, site (the primary's) or other-site
-                             SECONDS  the time until the fault is healed, or never
+                                      drop-outbound, cut-members, cut-masters, cut-link or packet-loss
+                             TARGET   primary, replica1 to replica3, leader, follower, site (the primary's), other-site
+                                      or third-site
+                             SECONDS  the time until the fault is healed; hold, until the group has recovered despite it; or never
   --query-timeout SECONDS  SQL clients cancel a slow statement with KILL QUERY (default: 1; 0 for never).
-  --automatic-rebuilds     Use the rebuild policy automatic instead of the default.
+  --automatic-rebuilds     Use the rebuild policy automatic also for a group in one site.
 
 The exit code is 0 if every episode passed, 1 if one failed, and 2 for an invalid option.
 EOF

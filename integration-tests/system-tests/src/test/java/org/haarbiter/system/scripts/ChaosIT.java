@@ -27,13 +27,17 @@ class ChaosIT {
     /** The old primary keeps a replica and its clients, so only its lease stops it. */
     private static final String SITE_PARTITION = "chaos.sh --engine redis --leader m3 --episode isolate:site@0+9";
 
+    /** In one site, either replica acknowledges a commit, so the other may lack it. */
+    private static final String ALL_ACKNOWLEDGE =
+            "chaos.sh --engine mariadb --sites north,north,north --automatic-rebuilds";
+
     /** The only replica with all acknowledged writes exits before the primary fails. */
     private static final String EXITED_REPLICA =
-            "chaos.sh --engine mariadb --automatic-rebuilds --episode cut-members:replica2@0+7,kill:replica1@1.5+8,power-off:primary@3.5+6";
+            ALL_ACKNOWLEDGE + " --episode cut-members:replica2@0+7,kill:replica1@1.5+8,power-off:primary@3.5+6";
 
     /** The only replica that is left lacks acknowledged writes. */
     private static final String STALE_SURVIVOR =
-            "chaos.sh --engine mariadb --automatic-rebuilds --leader m3 --episode cut-members:replica2@0+6,power-off:site@1.5+7";
+            ALL_ACKNOWLEDGE + " --episode cut-members:replica2@0+6,power-off:replica1@1.4+7,power-off:primary@1.5+7";
 
     @TempDir(cleanup = CleanupMode.ON_SUCCESS)
     private Path mutatedCheckout = Path.of("");

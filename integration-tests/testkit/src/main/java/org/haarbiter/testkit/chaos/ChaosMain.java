@@ -169,7 +169,9 @@ public final class ChaosMain implements Callable<Integer> {
                     clusterFor(episode),
                     episode.faults(),
                     leaders.isEmpty() ? null : leaders.get((episodes - 1) % leaders.size()),
-                    automaticRebuilds || engine.equals("redis"));
+                    automaticRebuilds
+                            || engine.equals("redis")
+                            || episode.sites().stream().distinct().count() > 1);
             layout = runner.layoutOptions();
             result = runner.run(episodes * SiteClients.IDS_PER_RUN, queryTimeoutSeconds());
             consecutiveErrors = 0;

@@ -23,12 +23,14 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.common.api.EventView;
 import org.haarbiter.common.api.GroupView;
 import org.haarbiter.common.api.MemberView;
 import org.haarbiter.common.api.SiteLossView.GroupForecast;
 import org.haarbiter.common.api.SwitchView;
 import org.haarbiter.common.api.WhyView;
 import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.testkit.DataClient;
 import org.haarbiter.testkit.DatabaseServer;
@@ -205,11 +207,25 @@ final class EpisodeRunner {
                         roles.toString(),
                         "guarantees before: " + guarantees,
                         "forecasts: " + forecasts,
+                        decisions(),
                         String.join("\n", clients.failures()),
                         String.valueOf(after),
                         String.valueOf(cluster.api().why(TestCluster.GROUP))),
                 timeline.draw(cluster.servers().group().servers(), clients.acks(), history.lost(), switches),
                 violations.isEmpty() && faults.stream().noneMatch(ScheduledFault::isPermanent));
+    }
+
+    /** The audit log's events other than switches, oldest first, with their time in the episode. */
+    private String decisions() {
+        return cluster.api().events().stream()
+                .filter(event -> event.timestampMillis() >= timeline.startMillis())
+                .sorted(Comparator.comparingLong(EventView::timestampMillis))
+                .map(event -> String.format(
+                        Locale.ROOT,
+                        "%5.1f s  %s",
+                        (event.timestampMillis() - timeline.startMillis()) / 1e3,
+                        event.message()))
+                .collect(Collectors.joining("\n"));
     }
 
     /** Returns when all faults have begun, and all but the lasting ones are healed. */
@@ -306,21 +322,17 @@ final class EpisodeRunner {
         String site = lostSite(promoted);
         GroupView group = Objects.requireNonNull(cluster.api().group(TestCluster.GROUP), "no leader responds");
         notes.add(ForecastChecks.describe(site, forecast(site)));
-        ForecastChecks.checkOutcome(site, forecast(site), promoted, writable ? acks(group, site) : "")
+        ForecastChecks.checkOutcome(site, forecast(site), promoted, writable ? acks(group) : "")
                 .ifPresent(violations::add);
     }
 
     /** Who acknowledges commits, in the terms of {@link GroupForecast#acks}. */
-    private String acks(GroupView group, String lostSite) {
+    private String acks(GroupView group) {
         if (!cluster.spec().engine().isSql() || group.guarantees().requiredAcks() == 0) {
             return "none";
         }
         String primarySite = cluster.servers().siteOf(cluster.database(group.primary()));
-        return group.members().stream()
-                        .anyMatch(
-                                m -> !m.site().equals(primarySite) && !m.site().equals(lostSite))
-                ? "remote"
-                : "local";
+        return syncReplicas(group).stream().noneMatch(member -> member.site().equals(primarySite)) ? "remote" : "local";
     }
 
     private void awaitRecovery(SiteClients clients) throws IOException {
@@ -405,23 +417,24 @@ final class EpisodeRunner {
 
     private boolean isRedundant(GroupView group) {
         return ArbiterApi.isRecovered(group, cluster.spec().members())
-                && (!cluster.spec().engine().isSql() || hasDefaultSyncReplicas(group))
+                && (!cluster.spec().engine().isSql() || primaryCountsSyncSet(group))
+                && group.problems().stream().noneMatch(problem -> problem.code() == ProblemCode.WRITES_IN_ONE_SITE)
                 && group.readiness() != null
                 && group.readiness().blocker().isEmpty();
     }
 
-    /** True if the primary's server counts as many sync replicas as there are outside its site, or all if there are none. */
-    private static boolean hasDefaultSyncReplicas(GroupView group) {
-        MemberView primary = group.members().stream()
-                .filter(member -> member.name().equals(group.primary()))
-                .findFirst()
-                .orElseThrow();
-        int remote = (int) group.members().stream()
-                .filter(member -> !member.site().equals(primary.site()))
-                .count();
-        return Objects.equals(
-                primary.writes().syncReplicas(),
-                remote > 0 ? remote : group.members().size() - 1);
+    /** True if the primary's server counts as many sync replicas as the log does. */
+    private static boolean primaryCountsSyncSet(GroupView group) {
+        int logged = syncReplicas(group).size();
+        return group.members().stream()
+                .anyMatch(member -> member.name().equals(group.primary())
+                        && Objects.equals(member.writes().syncReplicas(), logged));
+    }
+
+    private static List<MemberView> syncReplicas(GroupView group) {
+        return group.members().stream()
+                .filter(member -> member.writes().ackRole().equals("sync"))
+                .toList();
     }
 
     private static boolean isHealthyExcept(GroupView group, Set<String> lostHosts) {

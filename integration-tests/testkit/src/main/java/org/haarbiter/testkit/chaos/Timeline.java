@@ -39,6 +39,11 @@ final class Timeline {
         startMillis = System.currentTimeMillis();
     }
 
+    /** Time 0 on the wall clock. */
+    synchronized long startMillis() {
+        return startMillis;
+    }
+
     synchronized long wallClockMillis(long nanos) {
         return startMillis + (nanos - startNanos) / 1_000_000;
     }
