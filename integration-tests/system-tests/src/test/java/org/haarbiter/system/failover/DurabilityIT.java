@@ -41,7 +41,7 @@ class DurabilityIT {
         System.out.println(engine + ": logs are kept in " + workDir + " if this fails");
         TestClusterSpec spec = new TestClusterSpec(
                 engine, MEMBERS, workDir, false, 1, "normal", "lossless", "sync-replica-timeout-millis: 2000\n");
-        try (TestCluster cluster = TestCluster.open(spec)) {
+        try (TestCluster cluster = TestCluster.open(spec.inOneSite())) {
             cluster.recover(TIMEOUT);
             verifyUnmanagedSemiSyncReplicaIsReported(cluster, engine);
             verifyExternalChangesAreReverted(cluster, engine);
@@ -57,7 +57,7 @@ class DurabilityIT {
         System.out.println("logs are kept in " + workDir + " if this fails");
         TestClusterSpec spec =
                 new TestClusterSpec(TestClusterSpec.Engine.MYSQL, MEMBERS, workDir, false, 1, "normal", "lossless", "");
-        try (TestCluster cluster = TestCluster.open(spec)) {
+        try (TestCluster cluster = TestCluster.open(spec.inOneSite())) {
             cluster.recover(TIMEOUT);
             SqlServer primary = cluster.awaitSteady(TIMEOUT);
             List<SqlServer> replicas = cluster.servers().sqlGroup().servers().stream()

@@ -36,6 +36,7 @@ class PreferredReplicaIT {
         try (TestCluster cluster = TestCluster.open(TestClusterSpec.of(engine, workDir, false)
                 .withOneMaster()
                 .withMembers(3)
+                .inOneSite()
                 .withProfile("normal"))) {
             DataClient client =
                     engine == TestClusterSpec.Engine.REDIS ? DataClient.redisWithWait(1, 20_000) : DataClient.jdbc();

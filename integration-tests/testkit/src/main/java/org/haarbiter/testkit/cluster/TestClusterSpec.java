@@ -1,6 +1,7 @@
 package org.haarbiter.testkit.cluster;
 
 import java.nio.file.Path;
+import java.util.Collections;
 import java.util.List;
 
 /**
@@ -221,6 +222,24 @@ public record TestClusterSpec(
                 embeddedDns,
                 extraHosts,
                 memberSites,
+                productDefaults);
+    }
+
+    /** A copy with all members in the north, so that every replica acknowledges commits. Call it after {@link #withMembers}. */
+    public TestClusterSpec inOneSite() {
+        return new TestClusterSpec(
+                engine,
+                members,
+                workDir,
+                layout,
+                masters,
+                profile,
+                durability,
+                masterSettings,
+                nodes,
+                embeddedDns,
+                extraHosts,
+                Collections.nCopies(members, "north"),
                 productDefaults);
     }
 
