@@ -170,7 +170,10 @@ public final class SyncSetPlanner {
         return !sealed && replica.ackRole() != AckRole.ASYNC;
     }
 
-    /** The role of a member that joins a steady group. It acknowledges at once if it is up to date, or if no other replica could. */
+    /**
+     * The role of a member that joins a steady group. It acknowledges at once if it is up to date, or if no other replica could. Its history
+     * must be complete too: every failover would need its seal, which does not count until then.
+     */
     static AckRole atJoin(GroupSnapshot snapshot, Member member, ReceivedReport lastReport, ReceivedReport primary) {
         Group group = snapshot.adopted();
         if (!appliesTo(group)) {
@@ -181,8 +184,9 @@ public final class SyncSetPlanner {
                         replica -> replica.ackRole() == AckRole.SYNC && snapshot.runningReport(replica.name()) != null);
         boolean wanted = group.isRemote(member) || !prefersRemote(snapshot)
                 ? needed
-                        || GoalPlanner.isRecent(
-                                lastReport.applied(), primary, snapshot.positions(), snapshot.settings())
+                        || (lastReport.data().isComplete()
+                                && GoalPlanner.isRecent(
+                                        lastReport.applied(), primary, snapshot.positions(), snapshot.settings()))
                 : needed && !hasRunningRemoteMember(snapshot);
         if (wanted && isSuitable(snapshot, member)) {
             return AckRole.SYNC;

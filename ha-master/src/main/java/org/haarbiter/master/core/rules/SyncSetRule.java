@@ -262,10 +262,11 @@ final class SyncSetRule {
                 && GoalPlanner.isRecent(lastReport.received(), primary, snapshot.positions(), snapshot.settings());
     }
 
-    /** True if the replica has applied a position that the primary had after it began to receive. */
+    /** True if the replica's history is complete, and it has applied a position that the primary had after it began to receive. */
     private boolean hasApplied(Member replica) {
         ReceivedReport lastReport = snapshot.reportOf(replica.name());
         return lastReport != null
+                && lastReport.data().isComplete()
                 && snapshot.positions().caughtUpNanos(lastReport.applied())
                         >= lastReport.since().sourceNanos();
     }
