@@ -187,7 +187,7 @@ begin
       & (keepsAll | !DROP_UNSEALED | (log.catchingUp[o]
           ? log.catchUp = WithoutWrite | rep[s].has
           : rep[o].kind = Sealed & (rep[o].has -> rep[s].has)));
-    attached := KEEP_ATTACHED & (log.catchingUp[o] | (log.counts[o] & (keepsAll | rep[o].kind != Sealed)));
+    attached := KEEP_ATTACHED & log.counts[o] & (log.catchingUp[o] | keepsAll | rep[o].kind != Sealed);
     SetRole(o, kept & (sync | attached), kept & !sync & attached, kept & !sync & !attached);
     log.catchingUp[o] := false;
   end;
@@ -254,7 +254,7 @@ ruleset s: Server do
 
   ruleset donor: Server do
     rule "goal: catch up" !HasExited(s) & log.catchingUp[s] & donor != s & IsSealed(donor) & (rep[donor].has = (log.catchUp = WithWrite)) ==>
-      Stop(s); srv[s].role := Replica; srv[s].source := donor; srv[s].sendsAcks := true;
+      Stop(s); srv[s].role := Replica; srv[s].source := donor; srv[s].sendsAcks := log.counts[s];
     end;
   end;
 

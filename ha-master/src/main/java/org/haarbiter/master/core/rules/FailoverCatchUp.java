@@ -56,7 +56,10 @@ final class FailoverCatchUp {
         }
         List<ReceivedReport> behind = preferred.stream()
                 .filter(replica -> donor.received().covers(replica.received())
-                        && replica.catchUpBlocker(donor, snapshot.adopted()) == null)
+                        && replica.catchUpBlocker(donor, snapshot.adopted()) == null
+                        // Only the sync set sends acks, even to a donor: that may be the primary before the replica
+                        // gets another goal.
+                        && (group.isInSyncSet(replica.report().member()) || !replica.needsAcksToRefetch(donor, group)))
                 .toList();
         if (behind.isEmpty()) {
             return null;

@@ -218,7 +218,7 @@ public final class GoalPlanner {
         if (catchUp != null && catchUpSource != null) {
             RoleGoal replica = new RoleGoal.Replica(
                     catchUpSource.address(),
-                    mayRefetchOwnWrites(group, lastReport),
+                    member.ackRole() != AckRole.ASYNC && mayRefetchOwnWrites(group, lastReport),
                     catchUp.position(),
                     null,
                     null,
@@ -286,9 +286,8 @@ public final class GoalPlanner {
         if (group.durability() != Durability.LOSSLESS && group.requiredAcks() == 0) {
             return mayRefetchOwnWrites(group, lastReport);
         }
-        // The repointed replica of a switchover will acknowledge the candidate's first commits.
+
         return member.ackRole() == AckRole.SYNC
-                || !source(group, member).name().equals(group.primary())
                 || (member.ackRole() == AckRole.LEAVING && lastReport.needsAcksToRefetch(primary, group));
     }
 

@@ -225,7 +225,9 @@ final class SiteLossPredictor {
                     "A write may be acknowledged only by " + names(lostAcks)
                             + ", in the primary's site, so a failover could lose it.",
                     group.mustSurviveSite()
-                            ? new Remedy("A local replica stops acknowledging once an electable one in another site has caught up.", "")
+                            ? new Remedy(
+                                    "A local replica stops acknowledging once an electable one in another site has caught up.",
+                                    "")
                             : Remedy.run(
                                     "To have every write in two sites",
                                     "group set " + group.name() + " --survive site"));

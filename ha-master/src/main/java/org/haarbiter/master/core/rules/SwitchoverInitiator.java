@@ -137,7 +137,7 @@ public final class SwitchoverInitiator {
                         || TransitionEffects.drainsToAllReplicas(snapshot, candidate)
                 ? null
                 : snapshot.reachableReplicas().stream()
-                        .filter(replica -> hasSpareAcks || replica.ackRole() == AckRole.ASYNC)
+                        .filter(replica -> hasSpareAcks && replica.ackRole() == AckRole.SYNC)
                         // Only a replica that will acknowledge the candidate's commits is worth it.
                         .filter(replica ->
                                 !SyncSetPlanner.appliesTo(group) || SyncSetPlanner.isSuitable(snapshot, replica))

@@ -164,15 +164,10 @@ public final class SyncSetPlanner {
 
     /** True if the replica may be connected to the candidate with acks before it learns of the selection. Model rule: {@code KEEP_ATTACHED}. */
     private static boolean mayAckAlready(Group group, Member replica, boolean sealed) {
-        if (group.phase() instanceof Phase.Draining draining && replica.name().equals(draining.repointedReplica())) {
-            return true;
-        }
-        if (group.phase() instanceof Phase.Sealing sealing
+        boolean catchingUp = group.phase() instanceof Phase.Sealing sealing
                 && sealing.catchUp() != null
-                && sealing.catchUp().replicas().contains(replica.name())) {
-            return true;
-        }
-        return !sealed && replica.ackRole() != AckRole.ASYNC;
+                && sealing.catchUp().replicas().contains(replica.name());
+        return replica.ackRole() != AckRole.ASYNC && (catchingUp || !sealed);
     }
 
     /**
