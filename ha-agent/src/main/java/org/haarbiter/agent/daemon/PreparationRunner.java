@@ -3,10 +3,13 @@ package org.haarbiter.agent.daemon;
 import io.netty.util.NetUtil;
 import java.io.IOException;
 import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.Socket;
 import java.net.UnknownHostException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
@@ -19,6 +22,7 @@ import java.util.function.Supplier;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.ServerPreparer;
 import org.haarbiter.agent.engine.disk.DurableFiles;
+import org.haarbiter.agent.engine.inspect.RoundTripTimer;
 import org.haarbiter.common.model.ClusterNode;
 import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.HostPort;
@@ -47,6 +51,8 @@ final class PreparationRunner implements AutoCloseable {
     private static final long RETRY_NANOS = TimeUnit.SECONDS.toNanos(3);
     private static final Duration PLAN_TIMEOUT = Duration.ofSeconds(20);
     private static final Duration CHANGE_TIMEOUT = Duration.ofMinutes(1);
+    private static final int ROUND_TRIP_SAMPLES = 5;
+    private static final int CONNECT_TIMEOUT_MILLIS = 1_000;
     /** A server with a large buffer pool takes minutes to stop. */
     private static final Duration RESTART_TIMEOUT = Duration.ofMinutes(30);
 
@@ -75,6 +81,8 @@ final class PreparationRunner implements AutoCloseable {
     // Confined to the executor's thread.
     private @Nullable PreparationTask completed;
     private @Nullable PreparationTask failedRestart;
+    private @Nullable PreparationTask begunAddition;
+    private @Nullable PreparationTask restartedAddition;
     private String lastError = "";
 
     /** The consumer makes a replica of a source reconnect. It is called on the runner's thread. */
@@ -137,7 +145,7 @@ final class PreparationRunner implements AutoCloseable {
         try {
             if (preparer != null) {
                 preparer.setOtherServers(goal.otherMembers().values());
-                if (!task.equals(completed)) {
+                if (!task.equals(completed) || task.action() == Action.PREPARE) {
                     execute(preparer, task, goal, report);
                     completed = task;
                 }
@@ -170,13 +178,20 @@ final class PreparationRunner implements AutoCloseable {
         result = new Result(
                 task,
                 planned,
-                new PreparationStatus(task.id(), task.purpose(), changes, error, resolve(report.source()), replicas));
+                new PreparationStatus(
+                        task.id(),
+                        task.purpose(),
+                        changes,
+                        error,
+                        resolve(report.source()),
+                        replicas,
+                        roundTripMicros(task.primaryAgent())));
         dueNanos = ticker.nanos() + (error.isEmpty() ? REFRESH_NANOS : RETRY_NANOS);
     }
 
     private void execute(ServerPreparer preparer, PreparationTask task, Goal goal, MemberReport report)
             throws EngineException, IOException {
-        if (task.action() != Action.PLAN && lastError.isEmpty()) {
+        if (task.action() != Action.PLAN && !task.equals(completed) && lastError.isEmpty()) {
             LOG.info("starting {}", describe(task));
         }
         switch (task.action()) {
@@ -192,8 +207,41 @@ final class PreparationRunner implements AutoCloseable {
                 }
             }
             case CONFIGURE -> preparer.configure(task.purpose(), CHANGE_TIMEOUT);
-            case RESTART -> restart(preparer, task, goal.role(), report);
+            case RESTART -> {
+                if (task.instance().equals(report.instance()) || task.equals(failedRestart)) {
+                    restart(preparer, task, goal.role(), report);
+                }
+            }
+            case PREPARE -> prepare(preparer, task, goal.role(), report);
             case FINISH -> preparer.finishRelease();
+        }
+    }
+
+    /** Repeated until the member has joined, because a copy replaces the plugins that the server has installed. */
+    private void prepare(ServerPreparer preparer, PreparationTask task, TargetRole role, MemberReport report)
+            throws EngineException, IOException {
+        if (!task.equals(begunAddition)) {
+            preparer.beginAddition(PLAN_TIMEOUT);
+            begunAddition = task;
+        }
+        List<ServerChange> changes = new ArrayList<>(preparer.plan(Purpose.ADOPTION, PLAN_TIMEOUT));
+        boolean verifies = changes.removeIf(change -> change.stage() == ServerChange.VERIFICATION_STAGE);
+        int lastStage = changes.stream().mapToInt(ServerChange::stage).max().orElse(0);
+        if (lastStage > 0) {
+            preparer.applyOnline(Purpose.ADOPTION, lastStage, CHANGE_TIMEOUT);
+        }
+        if (changes.stream().anyMatch(change -> change.method() == Method.RESTART)) {
+            if (task.equals(restartedAddition)) {
+                throw new EngineException(
+                        "The server was restarted, but still lacks settings. Check that it reads the arbiter's configuration file last, and restart the agent.");
+            }
+            restart(preparer, task, role, report);
+            restartedAddition = task;
+        } else if (changes.stream().anyMatch(change -> change.method() == Method.CONFIG_FILE)) {
+            preparer.configure(Purpose.ADOPTION, CHANGE_TIMEOUT);
+        }
+        if (verifies) {
+            preparer.changeVerification(Purpose.ADOPTION, () -> {}, CHANGE_TIMEOUT);
         }
     }
 
@@ -203,9 +251,7 @@ final class PreparationRunner implements AutoCloseable {
             // Each attempt disconnects the server's clients, so only an operator starts another.
             throw new EngineException(lastError);
         }
-        if (!task.instance().equals(report.instance())) {
-            return;
-        }
+
         if (isPrimary(report)
                 || (role != TargetRole.OBSERVE && role != TargetRole.REPLICA && role != TargetRole.FENCED)) {
             throw new EngineException("the server is not restarted, because it is or may become the primary");
@@ -266,6 +312,28 @@ final class PreparationRunner implements AutoCloseable {
             // The masters then report that the source is not the primary's address.
             LOG.debug("cannot resolve the replication source {}", source, e);
             return List.of();
+        }
+    }
+
+    /**
+     * Times TCP handshakes, which the other host's kernel answers; 0 if that fails. The server's own port would not do: it counts each as an
+     * aborted connection, and finally blocks this host.
+     */
+    static long roundTripMicros(@Nullable HostPort agent) {
+        if (agent == null) {
+            return 0;
+        }
+        InetSocketAddress address = new InetSocketAddress(agent.host(), agent.port());
+        try {
+            return Math.max(1, RoundTripTimer.minMicros(ROUND_TRIP_SAMPLES, () -> {
+                try (Socket socket = new Socket()) {
+                    socket.connect(address, CONNECT_TIMEOUT_MILLIS);
+                }
+            }));
+        } catch (IOException e) {
+            // The plan then says that the round trip is unknown.
+            LOG.debug("cannot measure the round trip to {}", agent, e);
+            return 0;
         }
     }
 

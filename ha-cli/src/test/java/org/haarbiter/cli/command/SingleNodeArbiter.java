@@ -31,6 +31,7 @@ import org.haarbiter.common.api.MasterView;
 import org.haarbiter.common.api.MastersView;
 import org.haarbiter.common.api.PlanView;
 import org.haarbiter.common.api.ReportView;
+import org.haarbiter.common.api.SiteLossView;
 import org.haarbiter.common.api.SiteView;
 import org.haarbiter.common.api.StatusView;
 import org.haarbiter.common.api.TransitionView;
@@ -46,6 +47,7 @@ import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.PeerLeaseStatus;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ReplicationStatus;
+import org.haarbiter.common.model.RoleGoal;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ServerStatus;
 import org.haarbiter.common.model.TargetRole;
@@ -63,6 +65,7 @@ import org.haarbiter.master.admin.ConsoleSettings;
 import org.haarbiter.master.admin.GroupSummaryCache;
 import org.haarbiter.master.admin.MasterInfo;
 import org.haarbiter.master.admin.ReplicationHistory;
+import org.haarbiter.master.admin.SiteLossViewBuilder;
 import org.haarbiter.master.admin.SiteViewBuilder;
 import org.haarbiter.master.admin.Views;
 import org.haarbiter.master.codec.StateCodec;
@@ -139,6 +142,8 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
         long term;
         long epoch;
         List<String> peerNames = List.of();
+        EpochStamp stamp = EpochStamp.NONE;
+        boolean acksDisabled;
 
         Server(String group, String name, HostPort address, @Nullable HostPort source) {
             this.group = group;
@@ -157,6 +162,9 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
                 return;
             }
             boolean primary = goal.role() == TargetRole.PRIMARY;
+            acksDisabled = goal.target() instanceof RoleGoal.Replica replica && !replica.sendsAcks();
+            // Only a replica that leaves the sync set must confirm which decision it knows.
+            stamp = acksDisabled ? goal.stamp() : EpochStamp.NONE;
             writable = primary;
             writableEpoch = primary ? goal.epoch() : 0;
             fencedEpoch = primary ? 0 : goal.epoch();
@@ -187,7 +195,7 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
                             MemberReport.DataStatus.COMPLETE,
                             100,
                             new PeerLeaseStatus(new HostPort("127.0.0.1", 7401), peerNames, epoch, false, -1),
-                            new AgentStatus(EpochStamp.NONE, 0, 0, "", false),
+                            new AgentStatus(stamp, 0, 0, "", acksDisabled),
                             watchdog,
                             null,
                             List.of(),
@@ -214,6 +222,7 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
     volatile @Nullable HostPort otherLeader;
     volatile String dnsProblem = "";
     volatile boolean allMastersReachable;
+    volatile List<String> masterSites = List.of("", "", "");
     volatile String unreadableGroup = "";
     volatile @Nullable AdminCommand lastMastersCommand;
 
@@ -277,7 +286,7 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
         for (int round = 0; quietRounds < QUIET_ROUNDS && round < 50; round++) {
             for (Server server : servers.values()) {
                 if (server.sendsHeartbeats) {
-                    arbiter.recordHeartbeat(server.heartbeat(2 - outOfServiceCount(server.group)), System.nanoTime());
+                    arbiter.recordHeartbeat(server.heartbeat(2 - notAckingCount(server.group)), System.nanoTime());
                 }
             }
             quietRounds++;
@@ -316,11 +325,11 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
         }
     }
 
-    /** The number of replicas that an operator has taken out of service and that have applied that goal. */
-    private int outOfServiceCount(String name) {
+    /** The number of replicas that have applied a goal without acks, or one that takes them out of service. */
+    private int notAckingCount(String name) {
         Group group = state.group(name);
         return (int) servers.subMap(name + "/", name + "/~").values().stream()
-                .filter(s -> group != null && group.isOutOfService(s.name) && s.source == null)
+                .filter(s -> s.acksDisabled || (group != null && group.isOutOfService(s.name) && s.source == null))
                 .count();
     }
 
@@ -373,14 +382,23 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
                 List.of(
                         new MasterView(
                                 "m1",
+                                masterSites.get(0),
                                 "127.0.0.1:7100",
                                 "127.0.0.1:7200",
                                 address(),
                                 isLeader ? "leader" : "follower",
                                 ""),
-                        new MasterView("m2", "127.0.0.2:7100", "127.0.0.2:7200", "127.0.0.2:7300", "follower", ""),
+                        new MasterView(
+                                "m2",
+                                masterSites.get(1),
+                                "127.0.0.2:7100",
+                                "127.0.0.2:7200",
+                                "127.0.0.2:7300",
+                                "follower",
+                                ""),
                         new MasterView(
                                 "m3",
+                                masterSites.get(2),
                                 "127.0.0.3:7100",
                                 "127.0.0.3:7200",
                                 "127.0.0.3:7300",
@@ -397,7 +415,7 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
     private void sendHeartbeats(String group) {
         for (Server server : servers.subMap(group + "/", group + "/~").values()) {
             if (server.sendsHeartbeats) {
-                arbiter.recordHeartbeat(server.heartbeat(2 - outOfServiceCount(group)), System.nanoTime());
+                arbiter.recordHeartbeat(server.heartbeat(2 - notAckingCount(group)), System.nanoTime());
             }
         }
     }
@@ -489,7 +507,7 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
     @Override
     public CompletableFuture<SiteView> site(String name, boolean local) {
         return respond(local, () -> {
-            SiteViewBuilder.requireSite(state, name);
+            SiteViewBuilder.requireSite(state, masterSites, name);
             return SiteViewBuilder.build(
                     state,
                     name,
@@ -497,6 +515,17 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
                             .flatMap(group -> Stream.ofNullable(SiteViewBuilder.groupMove(
                                     arbiter, name, group, System.nanoTime(), System.currentTimeMillis())))
                             .toList());
+        });
+    }
+
+    @Override
+    public CompletableFuture<SiteLossView> siteLoss(String name) {
+        return respond(false, () -> {
+            SiteViewBuilder.requireSite(state, masterSites, name);
+            SiteLossViewBuilder builder = new SiteLossViewBuilder(name, masterInfo());
+            arbiter.groups()
+                    .forEach(group -> builder.add(arbiter, group, System.nanoTime(), System.currentTimeMillis()));
+            return builder.build();
         });
     }
 

@@ -13,6 +13,7 @@ import org.haarbiter.common.model.CheckResults;
 import org.haarbiter.common.model.ClusterNode;
 import org.haarbiter.common.model.ConfigSnapshot;
 import org.haarbiter.common.model.ConnectivityFailure;
+import org.haarbiter.common.model.DataContents;
 import org.haarbiter.common.model.DataValidity;
 import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.Goal;
@@ -213,7 +214,10 @@ public final class MessageDecoder {
                         new PriorPosition(
                                 position("report.prior_position", kind, message.getPriorPosition()),
                                 nonNegative("report.prior_slack", message.getPriorSlack()),
-                                message.getPriorRolledBack())),
+                                message.getPriorRolledBack()),
+                        message.getDataContents().isEmpty()
+                                ? DataContents.UNKNOWN
+                                : constant("report.data_contents", DataContents.values(), message.getDataContents())),
                 (int) nonNegative("report.priority", message.getPriority()),
                 peerLeaseStatus(message.getPeerLeaseStatus()),
                 agentStatus(message.getAgentStatus()),
@@ -720,7 +724,10 @@ public final class MessageDecoder {
                 constant("goal.task.purpose", Purpose.values(), message.getPurpose()),
                 constant("goal.task.action", Action.values(), message.getAction()),
                 (int) nonNegative("goal.task.stage", message.getStage()),
-                bounded("goal.task.instance", message.getInstance(), WireLimits.MAX_NAME));
+                bounded("goal.task.instance", message.getInstance(), WireLimits.MAX_NAME),
+                message.hasPrimaryAgent()
+                        ? hostPort("goal.task.primary_agent", true, message.getPrimaryAgent())
+                        : null);
     }
 
     private static PreparationStatus preparation(PreparationStatusMessage message) throws WireException {
@@ -749,7 +756,8 @@ public final class MessageDecoder {
                 changes,
                 bounded(field + "error", message.getError(), WireLimits.MAX_TEXT),
                 sources,
-                replicas);
+                replicas,
+                nonNegative(field + "round_trip_micros", message.getRoundTripMicros()));
     }
 
     private static <E extends Enum<E>> E constant(String field, E[] constants, String name) throws WireException {

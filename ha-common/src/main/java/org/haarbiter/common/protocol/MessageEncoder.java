@@ -6,6 +6,7 @@ import org.haarbiter.common.model.AgentStatus;
 import org.haarbiter.common.model.CheckResults;
 import org.haarbiter.common.model.ClusterNode;
 import org.haarbiter.common.model.ConfigSnapshot;
+import org.haarbiter.common.model.DataContents;
 import org.haarbiter.common.model.DataValidity;
 import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.Goal;
@@ -252,6 +253,10 @@ public final class MessageEncoder {
                 .setAgentStatus(encode(report.agentStatus()))
                 .setUnconfirmedStart(report.data().unconfirmedStart())
                 .setEmpty(report.data().empty())
+                .setDataContents(
+                        report.data().contents() == DataContents.UNKNOWN
+                                ? ""
+                                : report.data().contents().name())
                 .setPurged(report.data().purged())
                 .setLostMillisPlusOne(report.data().lostMillis() + 1)
                 .setPriorPosition(report.data().prior().position())
@@ -306,6 +311,7 @@ public final class MessageEncoder {
     private static PreparationStatusMessage encode(PreparationStatus status) {
         PreparationStatusMessage.Builder message = PreparationStatusMessage.newBuilder()
                 .setTaskId(status.taskId())
+                .setRoundTripMicros(status.roundTripMicros())
                 .setPurpose(status.purpose().name())
                 .setError(truncate(status.error()));
         for (ServerChange change : status.changes()) {
@@ -419,12 +425,14 @@ public final class MessageEncoder {
                         NodeAddressMessage.newBuilder().setName(member).setAddress(encode(address))));
         PreparationTask task = goal.task();
         if (task != null) {
-            message.setTask(PreparationTaskMessage.newBuilder()
+            PreparationTaskMessage.Builder encoded = PreparationTaskMessage.newBuilder()
                     .setId(task.id())
                     .setPurpose(task.purpose().name())
                     .setAction(task.action().name())
                     .setStage(task.stage())
-                    .setInstance(task.instance()));
+                    .setInstance(task.instance());
+            HostPort primaryAgent = task.primaryAgent();
+            message.setTask(primaryAgent == null ? encoded : encoded.setPrimaryAgent(encode(primaryAgent)));
         }
         return withTarget(message, goal.target()).build();
     }

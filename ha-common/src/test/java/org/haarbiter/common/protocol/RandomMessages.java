@@ -10,6 +10,7 @@ import org.haarbiter.common.model.CheckResults;
 import org.haarbiter.common.model.ClusterNode;
 import org.haarbiter.common.model.ConfigSnapshot;
 import org.haarbiter.common.model.ConnectivityFailure;
+import org.haarbiter.common.model.DataContents;
 import org.haarbiter.common.model.DataValidity;
 import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.Goal;
@@ -102,7 +103,8 @@ public final class RandomMessages {
                         random.nextBoolean(),
                         position(kind),
                         count() - 1,
-                        new PriorPosition(position(kind), count(), random.nextBoolean())),
+                        new PriorPosition(position(kind), count(), random.nextBoolean()),
+                        pick(DataContents.values())),
                 random.nextInt(200),
                 new PeerLeaseStatus(orNull(hostPort()), names(), count(), random.nextBoolean(), count() - 1),
                 new AgentStatus(stamp(), count(), count(), text(200), random.nextBoolean()),
@@ -283,7 +285,8 @@ public final class RandomMessages {
                 oneOf(Purpose.values()),
                 oneOf(Action.values()),
                 random.nextInt(5),
-                "process-" + random.nextInt());
+                "process-" + random.nextInt(),
+                orNull(new HostPort("10.0.0.1", 7401)));
     }
 
     private PreparationStatus preparation() {
@@ -294,7 +297,8 @@ public final class RandomMessages {
                         "sync_binlog", "0", "1", oneOf(Method.values()), random.nextInt(5), "A reason.")),
                 "error " + random.nextInt(),
                 List.of(new HostPort("10.0.0.1", 3306)),
-                List.of("10.0.0.2:3306"));
+                List.of("10.0.0.2:3306"),
+                random.nextInt(100_000));
     }
 
     private <T> T oneOf(T[] values) {

@@ -11,12 +11,14 @@ import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.QuorumLossPolicy;
 import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.rules.MasterPlacement;
 import org.haarbiter.master.core.rules.Readiness;
+import org.haarbiter.master.core.rules.SiteLossForecast;
+import org.haarbiter.master.core.rules.SyncSetPlanner;
 import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
-import org.haarbiter.master.core.state.Policy;
 import org.jspecify.annotations.Nullable;
 
 /** Describes which failures one group survives now, and what each would lose. */
@@ -39,8 +41,8 @@ final class GuaranteeDescriber {
         this.reports = observed.reports();
     }
 
-    /** Returns one guarantee for each kind of failure; none until the group is adopted. */
-    List<Guarantee> describe() {
+    /** Returns one guarantee for each kind of failure and for each site; none until the group is adopted. */
+    List<Guarantee> describe(MasterPlacement masters) {
         if (group == null || readiness == null) {
             return List.of();
         }
@@ -51,13 +53,30 @@ final class GuaranteeDescriber {
             guarantees.add(replicaFailure(group));
             guarantees.add(doubleFailure(group, readiness, primaryFailure));
         }
-        if (!group.protocol().usesLeases()) {
+        if (group.protocol().usesLeases()) {
+            guarantees.add(agentFailure(group));
+            guarantees.add(quorumLoss(group));
+        } else {
             guarantees.addAll(shardGuarantees(group));
-            return guarantees;
         }
-        guarantees.add(agentFailure(group));
-        guarantees.add(quorumLoss(group));
+        observed.siteLosses(masters).forEach((site, forecast) -> guarantees.add(siteLoss(site, forecast)));
         return guarantees;
+    }
+
+    private Guarantee siteLoss(String site, SiteLossForecast forecast) {
+        Long waitMillis = forecast.waitMillis();
+        String loss = switch (forecast.outcome()) {
+            case STOPS -> "write availability" + (forecast.loss().equals(NOTHING) ? "" : ", and " + forecast.loss());
+            case CONTINUES ->
+                waitMillis == null || waitMillis == 0 ? NOTHING : "write availability, for " + seconds(waitMillis);
+            case FAILS_OVER, UNAFFECTED, UNKNOWN -> forecast.loss();
+        };
+        return new Guarantee(
+                "Site " + site + " is lost",
+                forecast.survives(),
+                loss,
+                !forecast.survives() && snapshot.adopted().mustSurviveSite(),
+                forecast.reason());
     }
 
     /** The failures in which a Redis Cluster shard depends on its cluster's own failover. */
@@ -86,7 +105,7 @@ final class GuaranteeDescriber {
             return new Guarantee(failure, false, WRITES_UNTIL_OPERATOR, true, reason + durability);
         }
         String failover = "Automatic failover to " + String.join(" or ", ready.candidates());
-        if (blocksWritesWith(adoptedGroup, observed.reachableReplicas().size() - 1)) {
+        if (blocksWritesAfterFailover(adoptedGroup, 1)) {
             return new Guarantee(
                     failure,
                     false,
@@ -98,7 +117,7 @@ final class GuaranteeDescriber {
         return new Guarantee(
                 failure,
                 true,
-                failoverLoss(adoptedGroup),
+                adoptedGroup.describeFailoverLoss(),
                 cooldown,
                 failover + (cooldown ? ", once the failover cooldown has ended." : ".") + durability);
     }
@@ -116,11 +135,11 @@ final class GuaranteeDescriber {
         }
         if (ready.spareReplicas() < 1 || ready.candidates().size() < 2) {
             String needed = ready.spareReplicas() < 1
-                    ? "every reachable replica."
+                    ? "every reachable " + (adoptedGroup.commitsWait() ? "sync " : "") + "replica."
                     : ready.candidates().get(0) + ", the only eligible replica.";
             return new Guarantee(failure, false, WRITES_UNTIL_REPLICA, false, "A failover needs " + needed);
         }
-        if (blocksWritesWith(adoptedGroup, observed.reachableReplicas().size() - 2)) {
+        if (blocksWritesAfterFailover(adoptedGroup, 2)) {
             return new Guarantee(
                     failure,
                     false,
@@ -150,6 +169,17 @@ final class GuaranteeDescriber {
         if (attached > required) {
             return new Guarantee(failure, true, NOTHING, false, detail);
         }
+
+        if (adoptedGroup.syncSet().stream().anyMatch(replica -> SyncSetPlanner.hasStandIn(snapshot, replica.name()))) {
+            detail += " An asynchronous replica takes its place.";
+            return new Guarantee(
+                    failure,
+                    true,
+                    "write availability, for up to "
+                            + Views.seconds(snapshot.settings().waits().standInDelayNanos()),
+                    false,
+                    detail);
+        }
         if (observed.pause() != null) {
             detail += " The required acks are not lowered during a pause.";
             return new Guarantee(failure, false, WRITES_UNTIL_REPLICA, true, detail);
@@ -162,29 +192,17 @@ final class GuaranteeDescriber {
         return new Guarantee(failure, true, "write availability, for " + timeout, true, detail);
     }
 
+    /** True if a new primary accepts no writes once this many replicas have been promoted or lost. */
+    private boolean blocksWritesAfterFailover(Group adoptedGroup, int goneReplicas) {
+        return adoptedGroup.commitsWait()
+                && blocksWritesWith(adoptedGroup, observed.suitableReplicas().size() - goneReplicas);
+    }
+
     /** True if a primary with this number of replicas accepts no writes until another one is back. */
     private static boolean blocksWritesWith(Group adoptedGroup, int replicas) {
         return replicas < 1
                 && adoptedGroup.requiredAcks() > 0
                 && adoptedGroup.policy().onNoSyncReplica() != NoSyncReplicaPolicy.DEGRADE;
-    }
-
-    /** The data that an automatic failover may lose. */
-    private static String failoverLoss(Group adoptedGroup) {
-        Policy policy = adoptedGroup.policy();
-        List<String> limits = new ArrayList<>();
-        if (policy.maxLagMillis() > 0) {
-            limits.add(seconds(policy.maxLagMillis()));
-        }
-        if (policy.maxLagTransactions() > 0) {
-            limits.add(
-                    policy.maxLagTransactions() + " " + adoptedGroup.protocol().unit());
-        }
-        return switch (adoptedGroup.durability()) {
-            case LOSSLESS -> adoptedGroup.isLosslessByAcks() ? NOTHING : "writes that are not in the stream";
-            case BOUNDED -> "recent writes, up to " + String.join(" and ", limits);
-            case AVAILABLE -> "recent writes, without a limit";
-        };
     }
 
     private String describeDurability(Group adoptedGroup) {
@@ -196,8 +214,8 @@ final class GuaranteeDescriber {
                 yield adoptedGroup.requiredAcks() == 0
                         ? "The group is not lossless now."
                         : "Every commit waits for " + adoptedGroup.requiredAcks() + " of "
-                                + replicas(adoptedGroup.replicas().size()) + ", so a failover needs "
-                                + adoptedGroup.requiredSeals() + " of them.";
+                                + replicas(adoptedGroup.syncSet().size()) + describeSyncSet(adoptedGroup)
+                                + ", so a failover needs " + adoptedGroup.requiredSeals() + " of them.";
             }
             case BOUNDED -> "Only a replica within the lag limits is promoted" + describeLaggingReplicas() + ".";
             case AVAILABLE -> "The audit log records the known loss.";
@@ -205,6 +223,14 @@ final class GuaranteeDescriber {
         return adoptedGroup.protocol().supportsMinReplicas()
                 ? text + " A client that must not lose a write sends WAIT 1 after it."
                 : text;
+    }
+
+    /** The names of the sync replicas, as a suffix; empty if all replicas are. */
+    private static String describeSyncSet(Group adoptedGroup) {
+        List<String> names = adoptedGroup.syncSet().stream().map(Member::name).toList();
+        return names.isEmpty() || names.size() == adoptedGroup.replicas().size()
+                ? ""
+                : " (" + String.join(", ", names) + ")";
     }
 
     private static String replicas(int count) {
@@ -222,7 +248,7 @@ final class GuaranteeDescriber {
         return new Guarantee(
                 "Primary's agent fails",
                 survived,
-                survived ? failoverLoss(adoptedGroup) : "writes on the old primary, if split brain occurs",
+                survived ? adoptedGroup.describeFailoverLoss() : "writes on the old primary, if split brain occurs",
                 !survived,
                 Character.toUpperCase(protection.charAt(0)) + protection.substring(1) + ".");
     }

@@ -108,10 +108,18 @@ class StateCodecTest {
                 new TreeSet<>(Set.of(new HostPort("10.0.0.1", 3306), new HostPort("10.0.0.2", 3306)));
         return List.of(
                 new MemberEntries.GroupRegistered(new RegisteredGroup(
-                        "h", "redis", ReplicationProtocol.REDIS, Policy.AVAILABLE, addresses, "me", "import", 1)),
+                        "h",
+                        "redis",
+                        ReplicationProtocol.REDIS,
+                        Policy.AVAILABLE,
+                        false,
+                        addresses,
+                        "me",
+                        "import",
+                        1)),
                 new MemberEntries.GroupDeleted("h", 0, "me", "by mistake", 1),
                 new MemberEntries.GroupRegistered(new RegisteredGroup(
-                        "g", "mysql", ReplicationProtocol.MYSQL, Policy.LOSSLESS, addresses, "me", "import", 1)),
+                        "g", "mysql", ReplicationProtocol.MYSQL, Policy.LOSSLESS, true, addresses, "me", "import", 1)),
                 new MemberEntries.GroupAdopted(
                         "g",
                         "mysql",
@@ -275,6 +283,8 @@ class StateCodecTest {
                         "away before",
                         details,
                         6),
+                new MemberEntries.MemberAdded(
+                        "g", 1, member("new", 9, MembershipStatus.OUT_OF_SYNC), true, "me", "one more", 6),
                 new FleetEntries.Paused("g", "me", "work", 7, 0),
                 new FleetEntries.Resumed("g", "me", "done", 8),
                 new ReportEntries.ReportDelivered("daily", "mail", 20_000, 8),

@@ -10,6 +10,7 @@ import org.haarbiter.common.model.CheckResults;
 import org.haarbiter.common.model.ClusterNode;
 import org.haarbiter.common.model.ConfigSnapshot;
 import org.haarbiter.common.model.ConnectivityFailure;
+import org.haarbiter.common.model.DataContents;
 import org.haarbiter.common.model.DataValidity;
 import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.Goal;
@@ -42,13 +43,13 @@ import org.jspecify.annotations.Nullable;
 final class ScenarioAgent {
     /** The settings that a scenario may use. */
     static final String SETTINGS =
-            "state, detail, restart, session, connected, max-loss, unconfirmed, prior, slack, rolled-back, empty,"
+            "state, detail, restart, session, connected, max-loss, unconfirmed, prior, slack, rolled-back, empty, contents,"
                     + " accepts-reads, site, version, uncloned, maxmemory, over-maxmemory, engine, address, writable, source,"
                     + " probed, receiving, applying, source-last-seen, primary-unreachable-epoch, requested-lease, lag, received, applied, sealed-epoch, fenced-epoch,"
                     + " accepted-epoch, writable-epoch, sync-replicas, connections, required-acks, commit-wait, waiting, cancelled, problem-code,"
                     + " history-complete, peer-listener, persisted-epoch, has-stamp, foreign-epoch, peer-lease-granted,"
                     + " data, errant, blocker, blocker-code, virtual-ip, unsupported, disk-full, warning, info, unreachable, denied, purged,"
-                    + " elected-term, nodes, config-epoch, migrating, primaries, peer-lease-requested, electable, changes, task-error, source-resolves-to, priority";
+                    + " elected-term, nodes, config-epoch, migrating, primaries, peer-lease-requested, electable, changes, task-error, source-resolves-to, round-trip, priority";
 
     private final String group;
     private final String name;
@@ -68,6 +69,7 @@ final class ScenarioAgent {
     private boolean connected = true;
     private long lostMillis = -1;
     private boolean empty;
+    private DataContents contents = DataContents.UNKNOWN;
     private boolean unconfirmedStart;
     private PriorPosition prior = PriorPosition.NONE;
     private boolean rejectsReads;
@@ -87,6 +89,7 @@ final class ScenarioAgent {
     private long requestedLeaseMillis;
     private boolean sourceLost;
     private long lagMillis;
+    private long roundTripMicros;
     private String received = "a:1-100";
     private String applied = "";
     private long sealedEpoch;
@@ -254,6 +257,7 @@ final class ScenarioAgent {
             case "rolled-back" ->
                 prior = new PriorPosition(prior.position(), prior.slack(), line.yesOrNo(value, setting));
             case "empty" -> empty = line.yesOrNo(value, setting);
+            case "contents" -> contents = line.oneOf(DataContents.class, value, setting);
             case "accepts-reads" -> rejectsReads = !line.yesOrNo(value, setting);
             case "redis-cluster" -> redisCluster = value;
             case "site" -> site = value;
@@ -291,6 +295,7 @@ final class ScenarioAgent {
             case "requested-lease" -> requestedLeaseMillis = line.millis(value, "a lease");
             case "source-last-seen" ->
                 sourceLastSeenMillis = line.millis(value, "the time since the last contact with the source");
+            case "round-trip" -> roundTripMicros = line.number(value, "a round trip in microseconds");
             case "lag" -> lagMillis = line.millis(value, "a lag");
             case "received" -> received = value;
             case "applied" -> applied = value;
@@ -343,6 +348,7 @@ final class ScenarioAgent {
                 setConnectivityFailures(value, ConnectivityFailure.rejected("the account can't log in there"));
             case "changes" ->
                 changes = Stream.of(value.split(",", -1))
+                        .filter(change -> !change.equals("none"))
                         .map(change -> change.matches("[0-9]+")
                                 ? new ServerChange(
                                         "online_" + change, "OFF", "ON", Method.ONLINE, Integer.parseInt(change), "")
@@ -376,6 +382,7 @@ final class ScenarioAgent {
                                             : change.stage() > task.stage());
                         case CONFIGURE -> change.method() != Method.CONFIG_FILE;
                         case RESTART -> change.method() != Method.RESTART;
+                        case PREPARE -> false;
                         case PLAN, FINISH -> true;
                     })
                     .toList();
@@ -535,7 +542,8 @@ final class ScenarioAgent {
                                 empty,
                                 GtidShorthand.expand(purged),
                                 lostMillis,
-                                prior),
+                                prior,
+                                contents),
                         priority,
                         peerLeaseStatus(),
                         new AgentStatus(
@@ -566,7 +574,8 @@ final class ScenarioAgent {
                                         changes,
                                         taskError,
                                         sourceAddresses,
-                                        List.of()),
+                                        List.of(),
+                                        finishedTask.primaryAgent() == null ? 0 : roundTripMicros),
                         new VirtualIpStatus(virtualIps, false, reports(ProblemCode.VIRTUAL_IP_UNAVAILABLE))));
     }
 

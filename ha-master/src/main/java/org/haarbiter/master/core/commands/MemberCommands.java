@@ -7,6 +7,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.model.ConfigSnapshot;
+import org.haarbiter.common.model.DataContents;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ServerState;
@@ -59,8 +60,8 @@ final class MemberCommands {
                 new MemberEntries.MemberAccepted(
                         group.name(), name, address, command.actor(), command.reason(), snapshot.timestampMillis()),
                 name + " at " + address
-                        + " is accepted, and joins once it is verified to have no errant transactions. Then run 'hactl adopt "
-                        + group.name() + "' to prepare its server");
+                        + " is accepted. An empty server gets the group's settings and a copy of the data; 'hactl check "
+                        + group.name() + "' shows the progress");
     }
 
     /**
@@ -199,9 +200,19 @@ final class MemberCommands {
                         command.reason(),
                         snapshot.timestampMillis()),
                 name + " is taken out of service"
+                        + (isLastRemoteAck(group, member)
+                                ? "; until it is back, new writes are only in site "
+                                        + group.primaryMember().site()
+                                : "")
                         + (hasOtherCandidate
                                 ? ""
                                 : "; no other member could be promoted if " + group.primary() + " failed"));
+    }
+
+    private static boolean isLastRemoteAck(Group group, Member member) {
+        return group.commitsWait()
+                && group.mustSurviveSite()
+                && group.syncSet().stream().filter(group::isRemote).toList().equals(List.of(member));
     }
 
     static CommandOutcome unfence(GroupSnapshot snapshot, Group group, AdminCommand.Unfence command) {
@@ -299,9 +310,9 @@ final class MemberCommands {
         if (member.status() == MembershipStatus.IN_SYNC) {
             return CommandOutcome.rejected(command.member()
                     + (group.isOutOfService(command.member())
-                            ? " still counts as a sync replica: retry once the other replicas are known to have all its transactions"
+                            ? " still counts as a replica: retry once the other replicas are known to have all its transactions"
                                     + " (hactl why " + group.name() + ", rule MEMBER_OUT_OF_SYNC)"
-                            : " counts as a sync replica, and a rebuild discards its data: run hactl fence "
+                            : " counts as a replica, and a rebuild discards its data: run hactl fence "
                                     + group.name() + " " + command.member()
                                     + " first, then rebuild it with --no-wait, and unfence it"));
         }
@@ -345,6 +356,20 @@ final class MemberCommands {
         if (myisamTables != null) {
             return CommandOutcome.rejected("a clone of " + donor + " would omit the rows of MyISAM tables: "
                     + myisamTables + " (first, on " + group.primary() + ": ALTER TABLE ... ENGINE=InnoDB)");
+        }
+        if (command.donor() == null
+                && (member.addition() != null
+                        || (newMember != null && lastReport.report().data().contents() != DataContents.UNKNOWN))) {
+            return CommandOutcome.accepted(
+                    new MemberEntries.MemberAdded(
+                            group.name(),
+                            group.epoch(),
+                            member,
+                            true,
+                            command.actor(),
+                            command.reason(),
+                            snapshot.timestampMillis()),
+                    command.member() + " will get the group's settings, and then a copy of the data");
         }
         return CommandOutcome.accepted(
                 new MemberEntries.RebuildStarted(

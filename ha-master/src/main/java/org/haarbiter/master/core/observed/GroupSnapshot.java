@@ -7,6 +7,7 @@ import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import org.haarbiter.common.model.ClusterNode;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MemberReport;
@@ -21,6 +22,7 @@ import org.haarbiter.master.core.state.GroupTombstone;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.Pause;
 import org.haarbiter.master.core.state.Policy;
+import org.haarbiter.master.core.state.RebuildPolicy;
 import org.haarbiter.master.core.state.RegisteredGroup;
 import org.haarbiter.master.core.state.SiteState;
 import org.jspecify.annotations.Nullable;
@@ -104,6 +106,37 @@ public record GroupSnapshot(
 
     private static final long MIN_HEARTBEAT_GAP_NANOS = Nanos.ofMillis(300);
 
+    /** This snapshot as if the last heartbeats of these members were long overdue. It is for forecasts, never for a decision. */
+    public GroupSnapshot withSilent(Predicate<String> members) {
+        long arrivedNanos = nowNanos - 4 * Nanos.ofMillis(settings.heartbeatTimeoutMillis()) - MIN_HEARTBEAT_GAP_NANOS;
+        TreeMap<String, ReceivedReport> aged = new TreeMap<>(reports);
+        aged.replaceAll((member, lastReport) -> members.test(member) ? lastReport.arrivedAt(arrivedNanos) : lastReport);
+        return new GroupSnapshot(
+                name,
+                group,
+                state,
+                aged,
+                unconnected,
+                activeClusters,
+                positions,
+                maxGapNanos,
+                epochs,
+                observedPrimary,
+                inPriorityOrder,
+                otherSwitches,
+                failovers,
+                queuedSwitches,
+                queuedReason,
+                suspectedPartition,
+                primaryLostWithLeader,
+                snapshotOf,
+                observations,
+                leadership,
+                settings,
+                nowNanos,
+                timestampMillis);
+    }
+
     /** An operator's registration of the group; null if there is none or the group is adopted. */
     public @Nullable RegisteredGroup registered() {
         return state.registeredGroup(name);
@@ -152,12 +185,31 @@ public record GroupSnapshot(
         return Objects.requireNonNull(group, "the group is not adopted");
     }
 
-    /** The policy that the group gets if it is adopted with this protocol. */
+    /**
+     * The policy that the group gets if it is adopted with this protocol. A SQL group that must survive a site is rebuilt automatically unless
+     * an operator has chosen otherwise: the members of a lost site may return with unacknowledged commits, and would stay out of the group.
+     */
     public Policy policyOnAdoption(ReplicationProtocol kind) {
         RegisteredGroup registered = registered();
-        return registered != null && registered.protocol() == kind
-                ? registered.policy()
-                : settings.policies().of(kind);
+        Policy policy = settings.policies().of(kind);
+        boolean namesRebuild = settings.policies().namesRebuild();
+        if (registered != null && registered.protocol() == kind) {
+            policy = registered.policy();
+            namesRebuild = registered.namesRebuild();
+        }
+        boolean mustSurviveSite = switch (policy.survive()) {
+            case SITE -> true;
+            case HOST -> false;
+            case AUTO ->
+                reports.values().stream()
+                                .map(member -> member.report().site())
+                                .distinct()
+                                .count()
+                        > 1;
+        };
+        return kind.gtidBased() && mustSurviveSite && !namesRebuild
+                ? policy.withRebuild(RebuildPolicy.AUTOMATIC)
+                : policy;
     }
 
     /** The registered addresses for which no agent currently reports; empty if the group is not registered. */

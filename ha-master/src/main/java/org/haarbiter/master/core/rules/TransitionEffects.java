@@ -1,7 +1,9 @@
 package org.haarbiter.master.core.rules;
 
 import java.util.Map;
+import org.haarbiter.common.model.DataValidity;
 import org.haarbiter.common.model.Goal;
+import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.PreparationStatus;
 import org.haarbiter.common.model.PreparationTask;
@@ -12,9 +14,11 @@ import org.haarbiter.common.model.TargetRole;
 import org.haarbiter.master.core.observed.EpochReports;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.state.Addition;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.GroupTombstone;
+import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.Transition;
 import org.jspecify.annotations.Nullable;
@@ -72,8 +76,23 @@ public final class TransitionEffects {
                                 && !report.report().checks().blockers().isEmpty()));
     }
 
+    /** For the plan of an adoption, a replica in another site than the primary also measures the round trip that commits will wait for. */
+    private static PreparationTask previewTask(
+            Purpose purpose, MemberReport member, Map<String, ReceivedReport> reports) {
+        HostPort primaryAgent = null;
+        if (purpose == Purpose.ADOPTION && member.protocol().maxRequiredAcks() > 0) {
+            for (ReceivedReport lastReport : reports.values()) {
+                MemberReport other = lastReport.report();
+                if (other.source() == null && other.writable() && !other.site().equals(member.site())) {
+                    primaryAgent = other.peerLeaseStatus().agent();
+                }
+            }
+        }
+        return new PreparationTask(0, purpose, PreparationTask.Action.PLAN, 0, "", primaryAgent);
+    }
+
     /**
-     * Adds the effects of an adoption or a release to a member's goal.
+     * Adds the effects of an adoption, a release or the member's addition to its goal.
      *
      * @param preview the purpose whose plan an operator wants to see; null for none
      */
@@ -84,14 +103,22 @@ public final class TransitionEffects {
             Map<String, ReceivedReport> reports,
             @Nullable Purpose preview) {
         Transition transition = state.transitions().get(member.group());
-        PreparationTask task = preview == null ? null : PreparationTask.plan(0, preview);
+        Group group = state.group(member.group());
+        Member logged = group == null ? null : group.members().get(member.member());
+        Addition addition = logged == null ? null : logged.addition();
+        if (addition != null) {
+            // Only a fenced server is restarted, and none is changed during its copy.
+            return !member.writable() && member.data().validity() == DataValidity.VALID
+                    ? goal.withTask(addition.task())
+                    : goal;
+        }
+        PreparationTask task = preview == null ? null : previewTask(preview, member, reports);
         if (transition == null) {
             return goal.withTask(task);
         }
         if (transition.isRunning()) {
             task = transition.taskOf(member.member());
         }
-        Group group = state.group(member.group());
         if (group == null) {
             GroupTombstone tombstone = state.tombstones().get(member.group());
             return tombstone != null && (tombstone.released() != null || transition.purpose() == Purpose.RELEASE)

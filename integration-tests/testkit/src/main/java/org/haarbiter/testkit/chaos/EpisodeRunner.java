@@ -7,9 +7,11 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.SortedSet;
+import java.util.TreeMap;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutionException;
@@ -21,10 +23,14 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.common.api.EventView;
 import org.haarbiter.common.api.GroupView;
+import org.haarbiter.common.api.MemberView;
+import org.haarbiter.common.api.SiteLossView.GroupForecast;
 import org.haarbiter.common.api.SwitchView;
 import org.haarbiter.common.api.WhyView;
 import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.testkit.DataClient;
 import org.haarbiter.testkit.DatabaseServer;
@@ -37,6 +43,7 @@ import org.haarbiter.testkit.cluster.ArbiterApi;
 import org.haarbiter.testkit.cluster.RunVerifier;
 import org.haarbiter.testkit.cluster.SiteClients;
 import org.haarbiter.testkit.cluster.TestCluster;
+import org.haarbiter.testkit.cluster.TestTopology;
 import org.jspecify.annotations.Nullable;
 
 /** Runs one episode on a healthy cluster. From the first fault to the verdict it sends no command, apart from a scheduled switchover. */
@@ -52,6 +59,9 @@ final class EpisodeRunner {
     /** Longer than a lease, during which a doomed primary still writes and a stale report still looks healthy. */
     private static final Duration SETTLING_TIME = Duration.ofSeconds(4);
 
+    /** After this time without a new fault, the group has adapted to the earlier ones. */
+    private static final long INCIDENT_GAP_MILLIS = 30_000;
+
     private static final Duration POLL_INTERVAL = Duration.ofMillis(250);
     private static final int WARM_UP_WRITES = 20;
 
@@ -63,12 +73,21 @@ final class EpisodeRunner {
     private final List<ScheduledFault> faults;
     private final boolean automaticRebuilds;
     private final GroupView before;
-    private final List<WhyView.Guarantee> guarantees;
+    private final Map<String, GroupForecast> forecasts = new TreeMap<>();
     private final EpisodeRoles roles;
     private final Timeline timeline = new Timeline();
     private final List<Violation> violations = new ArrayList<>();
     private final List<String> notes = new CopyOnWriteArrayList<>();
     private final List<Closeable> unhealed = new CopyOnWriteArrayList<>();
+
+    /** As of the start of the last incident. */
+    private volatile List<WhyView.Guarantee> guarantees;
+
+    /** The faults to which the guarantees apply. */
+    private volatile List<ScheduledFault> incident;
+
+    /** When the first fault was healed or the second began, on the wall clock. */
+    private final AtomicLong firstFaultAloneUntilMillis = new AtomicLong(Long.MAX_VALUE);
 
     /**
      * The outcome of an episode.
@@ -108,10 +127,22 @@ final class EpisodeRunner {
                         group -> isRedundant(group)
                                 && group.guarantees().peers().size()
                                         == cluster.spec().members() - 1);
-        this.guarantees = Objects.requireNonNull(cluster.api().why(TestCluster.GROUP), "no leader responds")
-                .guarantees();
+        this.guarantees = readGuarantees();
+        this.incident = faults;
         this.roles =
                 EpisodeRoles.of(cluster, before.primary(), cluster.masters().awaitLeader(START_TIMEOUT));
+        for (String site : TestTopology.SITES) {
+            forecasts.put(
+                    site,
+                    Objects.requireNonNull(cluster.api().siteLoss(site), "no leader responds")
+                            .groups()
+                            .get(0));
+        }
+    }
+
+    private List<WhyView.Guarantee> readGuarantees() {
+        return Objects.requireNonNull(cluster.api().why(TestCluster.GROUP), "no leader responds")
+                .guarantees();
     }
 
     /** The options that recreate this episode's roles in a new cluster, whose first member is the primary. */
@@ -138,6 +169,11 @@ final class EpisodeRunner {
         RunVerifier verifier = new RunVerifier(cluster, clients, before);
         GroupView after = cluster.api().group(TestCluster.GROUP);
         List<SwitchView> switches = verifier.switches();
+        if (faults.get(0).losesSite() && !isLastingSiteLoss()) {
+            List<String> promoted = promotedBefore(firstFaultAloneUntilMillis.get());
+            String site = lostSite(promoted);
+            ForecastChecks.checkBeginning(site, forecast(site), promoted).ifPresent(violations::add);
+        }
         Set<Long> stored = clients.acks().stream().map(Acknowledgement::id).collect(Collectors.toSet());
         try {
             stored = checkData(verifier, after, clients, counter, firstId);
@@ -170,6 +206,8 @@ final class EpisodeRunner {
                         "\n\n",
                         roles.toString(),
                         "guarantees before: " + guarantees,
+                        "forecasts: " + forecasts,
+                        decisions(),
                         String.join("\n", clients.failures()),
                         String.valueOf(after),
                         String.valueOf(cluster.api().why(TestCluster.GROUP))),
@@ -177,7 +215,20 @@ final class EpisodeRunner {
                 violations.isEmpty() && faults.stream().noneMatch(ScheduledFault::isPermanent));
     }
 
-    /** Returns when all faults have begun, and all but the permanent ones are healed. */
+    /** The audit log's events other than switches, oldest first, with their time in the episode. */
+    private String decisions() {
+        return cluster.api().events().stream()
+                .filter(event -> event.timestampMillis() >= timeline.startMillis())
+                .sorted(Comparator.comparingLong(EventView::timestampMillis))
+                .map(event -> String.format(
+                        Locale.ROOT,
+                        "%5.1f s  %s",
+                        (event.timestampMillis() - timeline.startMillis()) / 1e3,
+                        event.message()))
+                .collect(Collectors.joining("\n"));
+    }
+
+    /** Returns when all faults have begun, and all but the lasting ones are healed. */
     private void injectFaults() throws InterruptedException, ExecutionException {
         ExecutorService executor = Executors.newCachedThreadPool(DaemonThreads.factory("fault"));
         timeline.start();
@@ -195,14 +246,18 @@ final class EpisodeRunner {
     private ScheduledFault inject(ScheduledFault fault) throws IOException, InterruptedException {
         List<String> hosts = roles.hosts(fault.target());
         Thread.sleep(fault.startMillis());
+        if (faults.indexOf(fault) > 0) {
+            firstFaultAloneUntilMillis.accumulateAndGet(System.currentTimeMillis(), Math::min);
+            beginIncident(faults.indexOf(fault));
+        }
         Runnable ended = timeline.beginFault(ScheduledFault.label(fault.kind()) + " " + String.join(", ", hosts));
-        Closeable injected =
-                chaos.inject(fault, hosts.stream().map(cluster.topology()::node).toList(), notes::add);
+        Closeable injected = chaos.inject(fault, roles, notes::add);
         Closeable repair = () -> {
+            firstFaultAloneUntilMillis.accumulateAndGet(System.currentTimeMillis(), Math::min);
             injected.close();
             ended.run();
         };
-        if (fault.isPermanent()) {
+        if (fault.isLasting()) {
             unhealed.add(repair);
         } else {
             Thread.sleep(fault.durationMillis());
@@ -211,23 +266,98 @@ final class EpisodeRunner {
         return fault;
     }
 
+    /** Reads the guarantees again before a fault that comes long after the others, unless those have changed the roles. */
+    private synchronized void beginIncident(int index) {
+        if (faults.get(index).startMillis() - faults.get(index - 1).startMillis() >= INCIDENT_GAP_MILLIS
+                && roles.keepsQuorum(faults)) {
+            GroupView group = cluster.api().group(TestCluster.GROUP);
+            if (group != null && group.epoch() == before.epoch()) {
+                guarantees = readGuarantees();
+                incident = faults.subList(index, faults.size());
+            }
+        }
+    }
+
+    private boolean isLastingSiteLoss() {
+        return faults.size() == 1 && faults.get(0).losesSite() && faults.get(0).isLasting();
+    }
+
+    private GroupForecast forecast(String site) {
+        return Objects.requireNonNull(forecasts.get(site));
+    }
+
+    /** The site that the first fault has taken from the group. */
+    private String lostSite(List<String> promoted) {
+        return roles.lostSite(faults.get(0), promoted.isEmpty() ? before.primary() : promoted.get(promoted.size() - 1))
+                .name();
+    }
+
+    /** The members that became writable in this episode before a time on the wall clock, in order. */
+    private List<String> promotedBefore(long millis) {
+        return cluster.api().switches(TestCluster.GROUP).stream()
+                .filter(view -> view.epoch() > before.epoch()
+                        && view.outcome().equals("completed")
+                        && view.durationMillis() != null
+                        && view.startedAtMillis() + view.durationMillis() < millis)
+                .sorted(Comparator.comparingLong(SwitchView::epoch))
+                .map(SwitchView::to)
+                .toList();
+    }
+
+    /** True if the arbiter has said that writes resume although the lasting faults stay. */
+    private boolean isRecoveryPromised() {
+        // Either side of a cut link may be given up.
+        return isLastingSiteLoss()
+                ? roles.members().stream()
+                        .noneMatch(member -> forecast(
+                                        roles.lostSite(faults.get(0), member).name())
+                                .outcome()
+                                .equals("stops"))
+                : roles.promisesWrites(guarantees, incident);
+    }
+
+    /** Compares the group with the forecast, while the site is still lost. */
+    private void checkForecast(boolean writable) {
+        List<String> promoted = promotedBefore(Long.MAX_VALUE);
+        String site = lostSite(promoted);
+        GroupView group = Objects.requireNonNull(cluster.api().group(TestCluster.GROUP), "no leader responds");
+        notes.add(ForecastChecks.describe(site, forecast(site)));
+        ForecastChecks.checkOutcome(site, forecast(site), promoted, writable ? acks(group) : "")
+                .ifPresent(violations::add);
+    }
+
+    /** Who acknowledges commits, in the terms of {@link GroupForecast#acks}. */
+    private String acks(GroupView group) {
+        if (!cluster.spec().engine().isSql() || group.guarantees().requiredAcks() == 0) {
+            return "none";
+        }
+        String primarySite = cluster.servers().siteOf(cluster.database(group.primary()));
+        return syncReplicas(group).stream().noneMatch(member -> member.site().equals(primarySite)) ? "remote" : "local";
+    }
+
     private void awaitRecovery(SiteClients clients) throws IOException {
         if (!unhealed.isEmpty()) {
-            boolean promised = roles.promisesWrites(guarantees, faults);
-            if (writesResume(clients, promised ? RESUME_TIMEOUT : UNPROMISED_RESUME_TIMEOUT)) {
-                if (roles.keepsQuorum(faults)) {
-                    Set<String> lostHosts = roles.lostHosts(faults);
-                    awaitMembers(lostHosts, group -> isHealthyExcept(group, lostHosts));
-                    return;
-                }
-                healPermanentFaults("only a leader can show the audit log");
+            boolean promised = isRecoveryPromised();
+            boolean resumed = writesResume(clients, promised ? RESUME_TIMEOUT : UNPROMISED_RESUME_TIMEOUT);
+            boolean survived = resumed && roles.keepsQuorum(faults) && awaitSurvivors();
+            if (isLastingSiteLoss() && (resumed || promised)) {
+                checkForecast(resumed);
             } else if (promised) {
-                violations.add(new Violation(
-                        Kind.STUCK, "hactl why promised that writes would resume, but they did not. " + diagnosis()));
-                healPermanentFaults("the data must be checked");
-            } else {
-                healPermanentFaults("writes did not resume, which hactl why had not promised either");
+                notes.add("predicted: writes resume");
             }
+            if (promised && !resumed) {
+                violations.add(new Violation(
+                        Kind.STUCK,
+                        "the arbiter predicted that writes would resume, but they did not. " + diagnosis()));
+                healEarly("the data must be checked");
+            } else if (!resumed) {
+                healEarly("writes did not resume, which the arbiter had not predicted either");
+            } else if (!roles.keepsQuorum(faults)) {
+                healEarly("only a leader can show the audit log");
+            } else if (!survived || faults.stream().anyMatch(ScheduledFault::isPermanent)) {
+                return;
+            }
+            heal();
         }
         if (!writesResume(clients, RESUME_TIMEOUT)) {
             violations.add(
@@ -241,8 +371,21 @@ final class EpisodeRunner {
         }
     }
 
-    private void healPermanentFaults(String reason) throws IOException {
-        notes.add("the permanent faults were healed after all, because " + reason);
+    /** Waits until the members that the lasting faults have spared are healthy. */
+    private boolean awaitSurvivors() {
+        GroupView current = Objects.requireNonNull(cluster.api().group(TestCluster.GROUP), "no leader responds");
+        Set<String> lostHosts = roles.lostHosts(faults, current.primary());
+        // A leader on the far side of a cut link does not see a group that continues with a peer lease.
+        return lostHosts.contains(cluster.masters().awaitLeader(RESUME_TIMEOUT))
+                || awaitMembers(lostHosts, group -> isHealthyExcept(group, lostHosts));
+    }
+
+    private void healEarly(String reason) throws IOException {
+        notes.add("the lasting faults were healed after all, because " + reason);
+        heal();
+    }
+
+    private void heal() throws IOException {
         for (Closeable repair : unhealed) {
             repair.close();
         }
@@ -274,8 +417,24 @@ final class EpisodeRunner {
 
     private boolean isRedundant(GroupView group) {
         return ArbiterApi.isRecovered(group, cluster.spec().members())
+                && (!cluster.spec().engine().isSql() || primaryCountsSyncSet(group))
+                && group.problems().stream().noneMatch(problem -> problem.code() == ProblemCode.WRITES_IN_ONE_SITE)
                 && group.readiness() != null
                 && group.readiness().blocker().isEmpty();
+    }
+
+    /** True if the primary's server counts as many sync replicas as the log does. */
+    private static boolean primaryCountsSyncSet(GroupView group) {
+        int logged = syncReplicas(group).size();
+        return group.members().stream()
+                .anyMatch(member -> member.name().equals(group.primary())
+                        && Objects.equals(member.writes().syncReplicas(), logged));
+    }
+
+    private static List<MemberView> syncReplicas(GroupView group) {
+        return group.members().stream()
+                .filter(member -> member.writes().ackRole().equals("sync"))
+                .toList();
     }
 
     private static boolean isHealthyExcept(GroupView group, Set<String> lostHosts) {

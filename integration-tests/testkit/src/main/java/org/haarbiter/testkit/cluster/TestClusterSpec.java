@@ -1,6 +1,7 @@
 package org.haarbiter.testkit.cluster;
 
 import java.nio.file.Path;
+import java.util.Collections;
 import java.util.List;
 
 /**
@@ -20,7 +21,7 @@ import java.util.List;
  * one-machine layout
  * @param embeddedDns true if the masters serve the zone and BIND is their secondary; false if they send dynamic updates
  * to BIND
- * @param memberSites the site of each server, {@code north} or {@code south}; if empty, the first half is in the north
+ * @param memberSites the site of each server, one of {@link TestTopology#SITES}; if empty, the first half is in the north
  * @param productDefaults true to omit the settings that make tests faster, such as no failover cooldown and MySQL's optional applier settings
  */
 public record TestClusterSpec(
@@ -221,6 +222,24 @@ public record TestClusterSpec(
                 embeddedDns,
                 extraHosts,
                 memberSites,
+                productDefaults);
+    }
+
+    /** A copy with all members in the north, so that every replica acknowledges commits. Call it after {@link #withMembers}. */
+    public TestClusterSpec inOneSite() {
+        return new TestClusterSpec(
+                engine,
+                members,
+                workDir,
+                layout,
+                masters,
+                profile,
+                durability,
+                masterSettings,
+                nodes,
+                embeddedDns,
+                extraHosts,
+                Collections.nCopies(members, "north"),
                 productDefaults);
     }
 
