@@ -18,6 +18,7 @@ import org.jspecify.annotations.Nullable;
  * @param delayed true if the server is a replica that lags on purpose
  * @param sentinelAttached true if a Redis Sentinel monitors the server
  * @param backupPortUnavailable true if the agent cannot listen for the members that would be rebuilt from this one
+ * @param semiSyncMissing true if the server lacks a plugin to send acks, or to wait for them as the primary
  */
 public record CheckResults(
         List<Problem> blockers,
@@ -26,7 +27,7 @@ public record CheckResults(
         boolean rejectsReads,
         boolean delayed,
         boolean sentinelAttached,
-        boolean backupPortUnavailable) {
+        boolean backupPortUnavailable, boolean semiSyncMissing) {
     /** No check has found anything. */
     public static final CheckResults NONE = of(List.of(), ConfigSnapshot.UNKNOWN);
 
@@ -37,7 +38,7 @@ public record CheckResults(
 
     /** The results of checks that have found nothing but these blockers and this configuration. */
     public static CheckResults of(List<Problem> blockers, ConfigSnapshot config) {
-        return new CheckResults(blockers, Collections.emptySortedMap(), config, false, false, false, false);
+        return new CheckResults(blockers, Collections.emptySortedMap(), config, false, false, false, false, false);
     }
 
     /**
@@ -61,12 +62,12 @@ public record CheckResults(
                 rejectsReads,
                 delayed,
                 sentinelAttached,
-                backupPortUnavailable);
+                backupPortUnavailable, semiSyncMissing);
     }
 
     /** A copy with this value of {@link #rejectsReads}. */
     public CheckResults withRejectsReads(boolean rejects) {
         return new CheckResults(
-                blockers, connectivityFailures, config, rejects, delayed, sentinelAttached, backupPortUnavailable);
+                blockers, connectivityFailures, config, rejects, delayed, sentinelAttached, backupPortUnavailable, semiSyncMissing);
     }
 }

@@ -326,7 +326,7 @@ public final class MessageDecoder {
                 message.getRejectsReads(),
                 message.getDelayed(),
                 message.getSentinelAttached(),
-                message.getBackupPortUnavailable());
+                message.getBackupPortUnavailable(), message.getSemiSyncMissing());
     }
 
     private static ConfigSnapshot config(ConfigSnapshotMessage message) throws WireException {

@@ -333,7 +333,7 @@ public final class MessageEncoder {
                 .setRejectsReads(checks.rejectsReads())
                 .setDelayed(checks.delayed())
                 .setSentinelAttached(checks.sentinelAttached())
-                .setBackupPortUnavailable(checks.backupPortUnavailable());
+                .setBackupPortUnavailable(checks.backupPortUnavailable()).setSemiSyncMissing(checks.semiSyncMissing());
         if (!checks.config().equals(ConfigSnapshot.UNKNOWN)) {
             message.setConfig(encode(checks.config()));
         }

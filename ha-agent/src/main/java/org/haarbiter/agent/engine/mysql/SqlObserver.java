@@ -268,7 +268,7 @@ final class SqlObserver implements AutoCloseable {
                                 frequentResults.rejectsReads(),
                                 frequentResults.isDelayed(),
                                 false,
-                                backupProblem != null))
+                                backupProblem != null, false))
                 .withFullResponse(statusFresh);
         return frequentResults.isLastResort() || slowResults.isLastResort()
                 ? observation.withPriority(Observation.LAST_PRIORITY)

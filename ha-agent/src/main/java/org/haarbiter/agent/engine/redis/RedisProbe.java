@@ -257,7 +257,7 @@ final class RedisProbe extends RedisServerProbe {
                         false,
                         false,
                         housekeeper.sentinelAttached(),
-                        false),
+                        false, false),
                 !info.loading(),
                 false,
                 0);

@@ -91,11 +91,10 @@ public final class EligibilityCheck {
             return lastReport.report().checks().blockers().get(0).text();
         }
         // The agent of an asynchronous replica does not know that its group needs the plugins.
-        Problem missingPlugin = lastReport == null ? null : lastReport.missingSemiSyncPlugin();
-        if (missingPlugin != null && snapshot.adopted().durability() == Durability.LOSSLESS) {
-            return missingPlugin.text();
-        }
-        ConnectivityFailure failure = connectivityFailure(snapshot, member.name());
+        if (lastReport != null && lastReport.report().checks().semiSyncMissing() && snapshot.adopted().durability() == Durability.LOSSLESS) {
+return "it lacks a semi-sync plugin";
+}
+ConnectivityFailure failure = connectivityFailure(snapshot, member.name());
         return failure == null ? null : "no replica could replicate from it: " + failure.reason();
     }
 

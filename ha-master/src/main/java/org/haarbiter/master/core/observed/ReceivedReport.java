@@ -331,14 +331,6 @@ public record ReceivedReport(
         return group.protocol().refetchesOwnWritesWithAcks() ? null : missingOwnWrites(source, group);
     }
 
-    /** The problem of a MySQL server that could not send acks, or not wait for them as the primary; null if it has none. */
-    public @Nullable Problem missingSemiSyncPlugin() {
-        return report.problems().stream()
-                .filter(problem -> problem.code() == ProblemCode.SEMI_SYNC_PLUGIN_MISSING)
-                .findFirst()
-                .orElse(null);
-    }
-
     /** True if the member has lost writes of its own, which its engine fetches again only while it sends acks. */
     public boolean needsAcksToRefetch(@Nullable ReceivedReport source, Group group) {
         return group.protocol().refetchesOwnWritesWithAcks() && missingOwnWrites(source, group) != null;
@@ -426,7 +418,13 @@ public record ReceivedReport(
         return !report.data().historyComplete() || report.data().unconfirmedStart();
     }
 
-    /** True if the member's receiver and applier are both running. */
+    /** How long this primary has had too few sync replicas, or a commit has waited, in ns. */
+public long blockedNanos(long nowNanos) {
+long shortfallNanos = since.acksShortfallNanos() == Long.MAX_VALUE ? 0 : nowNanos - since.acksShortfallNanos();
+return Math.max(Nanos.ofMillis(Math.max(0, report.waitingMillis())), shortfallNanos);
+}
+
+/** True if the member's receiver and applier are both running. */
     public boolean isReplicating() {
         return report.receiving() && report.applying();
     }

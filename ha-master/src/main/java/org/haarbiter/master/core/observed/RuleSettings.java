@@ -73,7 +73,7 @@ public record RuleSettings(
      * @param syncReplicaTimeoutMillis how long commits may block on missing acks before the required acks are lowered
      */
     public record Waits(int drainTimeoutMillis, int adoptionDelayMillis, int syncReplicaTimeoutMillis) {
-        /** How long a sync replica may fail before an asynchronous one takes its place, in ns. */
+        /** How long a sync replica may fail before another takes its place, in ns. Commits then continue within the timeout. */
         public long standInDelayNanos() {
             return Nanos.ofMillis(syncReplicaTimeoutMillis) / 2;
         }

@@ -40,12 +40,6 @@ import org.jspecify.annotations.Nullable;
 
 /** Computes the leader's goal for each member, as a function of the log and of the agents' reports. */
 public final class GoalPlanner {
-    /**
-     * The maximum lag of a replica that counts as caught up. Commits that start to wait for a replica with more lag
-     * would block until it catches up. With infrequent reports, no lag is known to be below the heartbeat timeout.
-     */
-    private static final int MAX_LAG_MILLIS = 2_000;
-
     private static final String OUT_OF_SYNC_REASON =
             "it is out of sync until it is verified to have no errant transactions";
 
@@ -470,7 +464,7 @@ public final class GoalPlanner {
             Map<String, ReceivedReport> reports,
             PositionHistory history,
             RuleSettings settings) {
-        if (primary.report().waitingMillis() >= MAX_LAG_MILLIS) {
+        if (primary.report().waitingMillis() >= PositionHistory.MAX_LAG_MILLIS) {
             // The server counts the connection of a lost replica until that times out, so its count would undo the
             // log's decision.
             return group.requiredAcks();
@@ -519,17 +513,11 @@ public final class GoalPlanner {
                             || lastReport.report().sourceLastSeenMillis() < settings.heartbeatTimeoutMillis())
                     && primary.arrivedNanos() - lastReport.arrivedNanos()
                             < Nanos.ofMillis(settings.heartbeatTimeoutMillis())
-                    && isRecent(lastReport.received(), primary, history, settings)) {
+                    && history.isRecent(lastReport.received(), primary, settings)) {
                 count++;
             }
         }
         return count;
-    }
-
-    /** True if the position has what the primary had a moment ago. */
-    static boolean isRecent(Position position, ReceivedReport primary, PositionHistory history, RuleSettings settings) {
-        long maxLagNanos = Nanos.ofMillis(Math.max(MAX_LAG_MILLIS, settings.heartbeatTimeoutMillis()));
-        return history.caughtUpNanos(position) > primary.arrivedNanos() - maxLagNanos;
     }
 
     /**

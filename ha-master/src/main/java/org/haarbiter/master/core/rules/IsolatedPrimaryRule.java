@@ -27,7 +27,7 @@ final class IsolatedPrimaryRule {
         if (primary == null || !IsolationCheck.replicasReceiveNothing(snapshot)) {
             return new Skip(group.primary() + " is not partitioned from its replicas, or they could not take over");
         }
-        long blockedMillis = SemiSyncRules.blockedNanos(snapshot, primary) / 1_000_000;
+        long blockedMillis = primary.blockedNanos(snapshot.nowNanos()) / 1_000_000;
         String cause = "no replica is receiving data from " + group.primary() + ", whose commits have been blocked for "
                 + blockedMillis + " ms";
         int timeoutMillis = snapshot.settings().waits().syncReplicaTimeoutMillis();

@@ -53,7 +53,7 @@ final class SelectionByAcks {
                 && newest != null
                 && donor.report().applying()
                 && (donor.applied().covers(newest)
-                        || GoalPlanner.isRecent(donor.applied(), primary, snapshot.positions(), snapshot.settings()));
+                        || snapshot.positions().isRecent(donor.applied(), primary, snapshot.settings()));
     }
 
     /** The replicas that have every acknowledged write, whether eligible or not. Model rules: {@code MOST_ADVANCED}, {@code MIN_POSITION}. */

@@ -82,23 +82,15 @@ final class SemiSyncRules {
                         + policy.name().toLowerCase(Locale.ROOT));
     }
 
-    /** How long the primary has had too few sync replicas, or a commit has waited, in ns. */
-    static long blockedNanos(GroupSnapshot snapshot, ReceivedReport primary) {
-        long shortfallNanos = primary.since().acksShortfallNanos();
-        return Math.max(
-                Nanos.ofMillis(Math.max(0, primary.report().waitingMillis())),
-                shortfallNanos == Long.MAX_VALUE ? 0 : snapshot.nowNanos() - shortfallNanos);
-    }
-
     /**
      * The site whose loss blocks all commits although the group must survive it; null if there is none. A site that is only cut off from the
      * primary gets the full timeout, because {@link IsolatedPrimaryRule} may fail over to it instead.
      */
     private static @Nullable String lostSite(GroupSnapshot snapshot, ReceivedReport primary, long timeoutNanos) {
         Group group = snapshot.adopted();
-        long blockedNanos = blockedNanos(snapshot, primary);
-        if (blockedNanos < SyncSetRule.graceNanos(snapshot)
-                || group.replicas().stream().anyMatch(replica -> SyncSetRule.isReady(snapshot, replica, primary))) {
+        long blockedNanos = primary.blockedNanos(snapshot.nowNanos());
+        if (blockedNanos < snapshot.settings().waits().standInDelayNanos()
+                || group.replicas().stream().anyMatch(replica -> SyncSetPlanner.isReady(snapshot, replica, primary))) {
             return null;
         }
         return SyncSetPlanner.lostOtherSite(

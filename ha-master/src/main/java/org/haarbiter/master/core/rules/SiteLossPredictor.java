@@ -165,7 +165,7 @@ final class SiteLossPredictor {
     }
 
     private List<Member> standIns() {
-        List<Member> ready = replicas(replica -> SyncSetRule.isReady(after, replica, primary));
+        List<Member> ready = replicas(replica -> SyncSetPlanner.isReady(after, replica, primary));
         List<Member> remote = ready.stream().filter(group::isRemote).toList();
         return SyncSetPlanner.prefersRemote(now) && !remote.isEmpty() ? remote : ready;
     }

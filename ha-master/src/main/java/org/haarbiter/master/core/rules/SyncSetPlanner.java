@@ -1,5 +1,6 @@
 package org.haarbiter.master.core.rules;
 
+import org.haarbiter.master.core.observed.Nanos;
 import java.util.Collection;
 import java.util.List;
 import java.util.SortedSet;
@@ -48,7 +49,22 @@ public final class SyncSetPlanner {
                 && (lastReport == null || !lastReport.report().checks().delayed());
     }
 
-    /** True if no member but these two could acknowledge commits. */
+        /** True if commits that began to wait for this replica would not be delayed, and it could take over with them. */
+    static boolean isReady(GroupSnapshot snapshot, Member replica, ReceivedReport primary) {
+        ReceivedReport lastReport = snapshot.runningReport(replica.name());
+        Group group = snapshot.adopted();
+        return lastReport != null
+                && isSuitable(snapshot, replica)
+                && !lastReport.mayBeClone(group)
+                && lastReport.isReplicating()
+                && lastReport.report().hasSource(group.primaryMember().address())
+                && !lastReport.report().checks().semiSyncMissing()
+                && Nanos.ofMillis(lastReport.report().sourceLastSeenMillis())
+                        < snapshot.heartbeatTimeoutNanos(group.primary())
+                && snapshot.positions().isRecent(lastReport.received(), primary, snapshot.settings());
+    }
+
+/** True if no member but these two could acknowledge commits. */
     static boolean hasNoThirdMember(GroupSnapshot snapshot, String first, String second) {
         Group group = snapshot.adopted();
         return group.members().values().stream()
@@ -64,7 +80,7 @@ public final class SyncSetPlanner {
                 && group.syncSet().stream().allMatch(replica -> replica.name().equals(member))
                 && group.replicas().stream()
                         .anyMatch(replica ->
-                                replica.ackRole() == AckRole.ASYNC && SyncSetRule.isReady(snapshot, replica, primary));
+                                replica.ackRole() == AckRole.ASYNC && isReady(snapshot, replica, primary));
     }
 
     /**
@@ -140,10 +156,8 @@ public final class SyncSetPlanner {
             List<Member> remote = pool.stream()
                     .filter(replica -> !replica.site().equals(candidate.site()))
                     .toList();
-            // A drained primary rejoins within a few heartbeats, except in a pause, and a planned switch is no reason
-            // to weaken the
-            // guarantee.
-            boolean awaitsOldPrimary = group.phase() instanceof Phase.Draining
+            // A planned switch must not weaken the guarantee. The drained primary rejoins soon, except in a pause.
+boolean awaitsOldPrimary = group.phase() instanceof Phase.Draining
                     && snapshot.pause() == null
                     && group.isRemote(candidate)
                     && isSuitable(snapshot, group.primaryMember());
@@ -185,8 +199,7 @@ public final class SyncSetPlanner {
         boolean wanted = group.isRemote(member) || !prefersRemote(snapshot)
                 ? needed
                         || (lastReport.data().isComplete()
-                                && GoalPlanner.isRecent(
-                                        lastReport.applied(), primary, snapshot.positions(), snapshot.settings()))
+                                && snapshot.positions().isRecent(lastReport.applied(), primary, snapshot.settings()))
                 : needed && !hasRunningRemoteMember(snapshot);
         if (wanted && isSuitable(snapshot, member)) {
             return AckRole.SYNC;

@@ -71,14 +71,6 @@ final class SyncSetRule {
                         : "commits are acknowledged by " + names(group.syncSet()));
     }
 
-    /**
-     * How long a replica may fail before others take its place, in ns. It is half the timeout for missing acks, so that commits continue
-     * within that timeout.
-     */
-    static long graceNanos(GroupSnapshot snapshot) {
-        return snapshot.settings().waits().standInDelayNanos();
-    }
-
     private @Nullable Fire add() {
         List<Member> others = group.replicas().stream()
                 .filter(replica -> replica.ackRole() != AckRole.SYNC)
@@ -165,7 +157,7 @@ final class SyncSetRule {
                 - Math.max(
                         lastReport.since().replicatingNanos(),
                         lastReport.since().ackRoleNanos());
-        return !lastReport.isReplicating() && hasCurrentGoal(lastReport) && stoppedNanos >= graceNanos(snapshot)
+        return !lastReport.isReplicating() && hasCurrentGoal(lastReport) && stoppedNanos >= snapshot.settings().waits().standInDelayNanos()
                 ? "it has not replicated for " + stoppedNanos / 1_000_000 + " ms"
                 : null;
     }
@@ -220,7 +212,7 @@ final class SyncSetRule {
         int working = workingSyncReplicas().size();
         return working == 0
                 || (working >= group.requiredAcks()
-                        && SemiSyncRules.blockedNanos(snapshot, primary) >= graceNanos(snapshot));
+                        && primary.blockedNanos(snapshot.nowNanos()) >= snapshot.settings().waits().standInDelayNanos());
     }
 
     private boolean isPreferred(Member replica) {
@@ -239,27 +231,12 @@ final class SyncSetRule {
                 .filter(member -> group.isRemote(member) && SyncSetPlanner.isSuitable(snapshot, member))
                 .allMatch(member -> snapshot.isInState(ServerState.DEAD, member.name()));
         long lostNanos =
-                group.requiredAcks() == 0 ? snapshot.phaseNanos() : SemiSyncRules.blockedNanos(snapshot, primary);
-        return noneCanReturn || lostNanos >= graceNanos(snapshot);
+                group.requiredAcks() == 0 ? snapshot.phaseNanos() : primary.blockedNanos(snapshot.nowNanos());
+        return noneCanReturn || lostNanos >= snapshot.settings().waits().standInDelayNanos();
     }
 
     private boolean isReady(Member replica) {
-        return isReady(snapshot, replica, primary);
-    }
-
-    /** True if commits that began to wait for this replica would not be delayed, and it could take over with them. */
-    static boolean isReady(GroupSnapshot snapshot, Member replica, ReceivedReport primary) {
-        ReceivedReport lastReport = snapshot.runningReport(replica.name());
-        Group group = snapshot.adopted();
-        return lastReport != null
-                && SyncSetPlanner.isSuitable(snapshot, replica)
-                && !lastReport.mayBeClone(group)
-                && lastReport.isReplicating()
-                && lastReport.report().hasSource(group.primaryMember().address())
-                && lastReport.missingSemiSyncPlugin() == null
-                && Nanos.ofMillis(lastReport.report().sourceLastSeenMillis())
-                        < snapshot.heartbeatTimeoutNanos(group.primary())
-                && GoalPlanner.isRecent(lastReport.received(), primary, snapshot.positions(), snapshot.settings());
+        return SyncSetPlanner.isReady(snapshot, replica, primary);
     }
 
     /** True if the replica's history is complete, and it has applied a position that the primary had after it began to receive. */
