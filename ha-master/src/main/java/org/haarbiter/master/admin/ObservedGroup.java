@@ -16,6 +16,7 @@ import org.haarbiter.master.core.rules.MasterPlacement;
 import org.haarbiter.master.core.rules.Readiness;
 import org.haarbiter.master.core.rules.Rule;
 import org.haarbiter.master.core.rules.SiteLossForecast;
+import org.haarbiter.master.core.rules.SiteLossPredictor;
 import org.haarbiter.master.core.rules.SyncSetPlanner;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
@@ -132,7 +133,7 @@ final class ObservedGroup {
         sites.remove("");
         snapshot.adopted().members().values().forEach(member -> sites.add(member.site()));
         TreeMap<String, SiteLossForecast> forecasts = new TreeMap<>();
-        sites.forEach(site -> forecasts.put(site, SiteLossForecast.of(snapshot, masters, site)));
+        sites.forEach(site -> forecasts.put(site, SiteLossPredictor.predict(snapshot, masters, site)));
         return forecasts;
     }
 

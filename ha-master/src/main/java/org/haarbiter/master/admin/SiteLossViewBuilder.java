@@ -9,6 +9,7 @@ import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.rules.MasterPlacement;
 import org.haarbiter.master.core.rules.SiteLossForecast;
+import org.haarbiter.master.core.rules.SiteLossPredictor;
 import org.haarbiter.master.core.state.Group;
 
 /** Collects the forecasts for the loss of one site, a group at a time, so that the leader can decide in between. Not thread-safe. */
@@ -32,7 +33,7 @@ public final class SiteLossViewBuilder {
             return;
         }
         Group group = snapshot.group();
-        SiteLossForecast forecast = SiteLossForecast.of(snapshot, masters, site);
+        SiteLossForecast forecast = SiteLossPredictor.predict(snapshot, masters, site);
         SiteLossForecast.Acks acks = forecast.acks();
         rows.add(new Row(
                 forecast.outcome(),

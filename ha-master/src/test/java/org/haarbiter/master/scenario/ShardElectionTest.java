@@ -12,8 +12,8 @@ import org.haarbiter.master.core.observed.PeerLivenessReport.MemberName;
 import org.haarbiter.master.core.rules.MasterPlacement;
 import org.haarbiter.master.core.rules.Rule;
 import org.haarbiter.master.core.rules.ShardRules;
-import org.haarbiter.master.core.rules.SiteLossForecast;
 import org.haarbiter.master.core.rules.SiteLossForecast.Outcome;
+import org.haarbiter.master.core.rules.SiteLossPredictor;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.SwitchEntries;
 import org.junit.jupiter.api.Test;
@@ -68,7 +68,7 @@ class ShardElectionTest extends TenGroupFixture {
         MasterPlacement masters = new MasterPlacement(new TreeMap<>(Map.of("m1", "west")), new TreeSet<>());
 
         assertThat(SHARDS)
-                .map(shard -> SiteLossForecast.of(arbiter.snapshot(shard, nanos(), nowMillis), masters, "north")
+                .map(shard -> SiteLossPredictor.predict(arbiter.snapshot(shard, nanos(), nowMillis), masters, "north")
                         .outcome())
                 .containsExactly(first, second);
     }

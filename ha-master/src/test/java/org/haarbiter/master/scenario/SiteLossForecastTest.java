@@ -25,6 +25,7 @@ import org.haarbiter.master.core.rules.MasterPlacement;
 import org.haarbiter.master.core.rules.SiteLossForecast;
 import org.haarbiter.master.core.rules.SiteLossForecast.Acks;
 import org.haarbiter.master.core.rules.SiteLossForecast.Outcome;
+import org.haarbiter.master.core.rules.SiteLossPredictor;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Group;
@@ -178,7 +179,7 @@ class SiteLossForecastTest {
         }
 
         SiteLossForecast forecast(MasterPlacement masters, String site) {
-            return SiteLossForecast.of(arbiter.snapshot("shop", nanos(), nowMillis), masters, site);
+            return SiteLossPredictor.predict(arbiter.snapshot("shop", nanos(), nowMillis), masters, site);
         }
 
         SiteLossForecast assertLossAsPredicted(String site) {

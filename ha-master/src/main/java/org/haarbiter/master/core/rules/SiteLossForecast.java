@@ -2,7 +2,6 @@ package org.haarbiter.master.core.rules;
 
 import java.util.Collection;
 import java.util.List;
-import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.state.Member;
 import org.jspecify.annotations.Nullable;
 
@@ -58,14 +57,6 @@ public record SiteLossForecast(
             }
             return acknowledging.stream().anyMatch(replica -> replica.site().equals(primary.site())) ? LOCAL : REMOTE;
         }
-    }
-
-    /**
-     * Predicts the loss of a site, which need not have a member of the group. A pure function. For a Redis Cluster shard it takes time in
-     * proportion to the number of groups in the fleet.
-     */
-    public static SiteLossForecast of(GroupSnapshot snapshot, MasterPlacement masters, String site) {
-        return SiteLossPredictor.predict(snapshot, masters, site);
     }
 
     /** True if the group would accept writes afterwards. */

@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  * Computes a {@link SiteLossForecast}. It gives the rules' own checks a snapshot in which the site's members have fallen silent, so a change
  * of those checks changes the forecast too. An instance evaluates one group and one site.
  */
-final class SiteLossPredictor {
+public final class SiteLossPredictor {
     private static final String NOTHING = "nothing";
 
     private static final Remedy SPREAD_MASTERS =
@@ -51,7 +51,11 @@ final class SiteLossPredictor {
         this.after = now.withSilent(this::isInSite);
     }
 
-    static SiteLossForecast predict(GroupSnapshot snapshot, MasterPlacement masters, String site) {
+    /**
+     * Predicts the loss of a site, which need not have a member of the group. A pure function. For a Redis Cluster shard it takes time in
+     * proportion to the number of groups in the fleet.
+     */
+    public static SiteLossForecast predict(GroupSnapshot snapshot, MasterPlacement masters, String site) {
         Group group = snapshot.group();
         if (group == null) {
             return notAdopted(snapshot, site);
@@ -225,7 +229,9 @@ final class SiteLossPredictor {
                     "A write may be acknowledged only by " + names(lostAcks)
                             + ", in the primary's site, so a failover could lose it.",
                     group.mustSurviveSite()
-                            ? new Remedy("A local replica stops acknowledging once an electable one in another site has caught up.", "")
+                            ? new Remedy(
+                                    "A local replica stops acknowledging once an electable one in another site has caught up.",
+                                    "")
                             : Remedy.run(
                                     "To have every write in two sites",
                                     "group set " + group.name() + " --survive site"));

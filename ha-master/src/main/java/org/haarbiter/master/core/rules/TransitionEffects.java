@@ -80,7 +80,9 @@ public final class TransitionEffects {
         if (purpose == Purpose.ADOPTION && member.protocol().maxRequiredAcks() > 0) {
             for (ReceivedReport lastReport : reports.values()) {
                 MemberReport other = lastReport.report();
-                if (other.source() == null && member.source() != null && !other.site().equals(member.site())) {
+                if (other.source() == null
+                        && member.source() != null
+                        && !other.site().equals(member.site())) {
                     primaryAgent = other.peerLeaseStatus().agent();
                 }
             }
