@@ -188,7 +188,7 @@ final class TransitionViewBuilder {
         notices.add(
                 "To survive the loss of a site, each commit waits for " + acks + (acks == 1 ? " replica" : " replicas")
                         + " outside " + primary.site() + ". That adds "
-                        + (added == Long.MAX_VALUE ? "a round trip" : "at least " + millis(added)) + " (measured to "
+                        + (added == Long.MAX_VALUE ? "a round trip" : "about " + millis(added)) + " (measured to "
                         + String.join(", ", described)
                         + "). To let any replica acknowledge instead, run 'hactl group set " + snapshot.name()
                         + " --survive host --reason ...' afterwards.");
