@@ -44,6 +44,7 @@ import org.haarbiter.agent.engine.mysql.workarounds.LocalGtidSkipper;
 import org.haarbiter.agent.engine.mysql.workarounds.MariadbRelayLogRecovery;
 import org.haarbiter.agent.engine.mysql.workarounds.MariadbScheduler;
 import org.haarbiter.agent.engine.mysql.workarounds.ServerIdReplacer;
+import org.haarbiter.agent.engine.mysql.workarounds.TableRebuildKiller;
 import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
@@ -85,7 +86,6 @@ public final class MariadbEngine extends SqlEngine {
     private static final String ALLOW_WRITES = "SET GLOBAL read_only=0";
 
     private static final int NOT_CONFIGURED = 1200;
-    private static final int NO_SUCH_QUERY = 1957;
 
     /** The error for a missing or corrupt replication metadata file, or a relay log that it refers to. */
     private static final int MASTER_INFO_ERROR = 1201;
@@ -118,6 +118,11 @@ public final class MariadbEngine extends SqlEngine {
      */
     private ApplierStallDetector repointStallDetector = new ApplierStallDetector();
 
+    private final TableRebuildKiller tableRebuilds = new TableRebuildKiller(commands);
+
+    /** True if the last {@link #stopApplier} timed out, so that its statement may still be waiting. Command thread only. */
+    private boolean applierStopPending;
+
     private final MariadbDelay.ReceiverControl receiverControl = this::stopReceiver;
     private final MariadbRelayLogRecovery relayRecovery = new MariadbRelayLogRecovery();
     private final @Nullable TlsContext tls;
@@ -141,7 +146,9 @@ public final class MariadbEngine extends SqlEngine {
         this.scheduler = new MariadbScheduler(runningEvents);
         TlsSettings tlsSettings = settings.rebuild().tls();
         this.tls = tlsSettings == null ? null : TlsContext.load(tlsSettings);
-        this.backupServer = settings.rebuild().backupPort() > 0 ? new BackupServer(rebuilds, settings, tls) : null;
+        this.backupServer = settings.rebuild().backupPort() > 0
+                ? new BackupServer(rebuilds, preparer().unloggedGtids(), settings, tls)
+                : null;
     }
 
     @Override
@@ -175,7 +182,7 @@ public final class MariadbEngine extends SqlEngine {
                 rows.text(0, 0),
                 rows.text(0, 1),
                 rows.text(0, 2).equals("0"),
-                preparer().unloggedGtids().correct(union(parse(rows.text(0, 3)), parse(rows.text(0, 4)))),
+                preparer().unloggedGtids().position(rows.text(0, 3), rows.text(0, 4)),
                 "",
                 purged,
                 rows.text(0, 6));
@@ -213,7 +220,7 @@ public final class MariadbEngine extends SqlEngine {
                 + "SHOW GLOBAL STATUS WHERE Variable_name IN ('Rpl_semi_sync_master_status',"
                 + "'Rpl_semi_sync_master_clients','Rpl_semi_sync_master_wait_sessions','Rpl_semi_sync_master_yes_tx',"
                 + "'Rpl_semi_sync_master_no_times','" + CANCELLED_COMMITS + "','Binlog_bytes_written',"
-                + "'Slave_received_heartbeats','Threads_connected',"
+                + "'Rpl_semi_sync_slave_status','Slave_received_heartbeats','Threads_connected',"
                 + "'Connection_errors_max_connections');" + LOG_STATE_SQL;
     }
 
@@ -273,6 +280,7 @@ public final class MariadbEngine extends SqlEngine {
                         : "",
                 new ReplicaStatus.SemiSyncState(
                         settings.text(0, "REPLICA_ENABLED").equals("1"),
+                        counters.variable("Rpl_semi_sync_slave_status").equals("ON"),
                         sourceEnabled,
                         (int) counters.number("Rpl_semi_sync_master_clients", -1),
                         waitsForAcks ? 1 : 0,
@@ -685,7 +693,7 @@ public final class MariadbEngine extends SqlEngine {
                     "rotating the binary log",
                     (replicasAttached ? "DO 0" : NEW_BINARY_LOG) + ";" + POSITIONS_SQL,
                     deadline);
-            awaitApplied(positions.get(1), request.targetPosition(), new ApplierStallDetector(), deadline);
+            awaitApplied(positions.get(1), request.targetPosition(), new ApplierStallDetector(), false, deadline);
         }
         if (isReceiving(status)) {
             enableWritesThenStop(request, leaseValid, deadline);
@@ -736,17 +744,15 @@ public final class MariadbEngine extends SqlEngine {
      * source resends the remainder.
      *
      * @param newSource true if the source changes. Its commits may wait for this replica, so readers that block the
-     *     applier are disconnected
+     *     applier are disconnected, and a table rebuild is not awaited
      */
-    private QueryResult awaitAppliedOrStall(QueryResult positions, String target, boolean newSource, long deadline)
+    private void awaitAppliedOrStall(QueryResult positions, String target, boolean newSource, long deadline)
             throws EngineException {
         long halfDeadline = System.nanoTime() + (deadline - System.nanoTime()) / 2;
         try {
-            QueryResult applied =
-                    awaitApplied(positions, target, newSource ? repointStallDetector : null, halfDeadline);
+            awaitApplied(positions, target, newSource ? repointStallDetector : null, newSource, halfDeadline);
             repointStallDetector = new ApplierStallDetector();
             stuckAt = "";
-            return applied;
         } catch (EngineException e) {
             QueryResult latest = commands.run("reading the applied position", POSITIONS_SQL, deadline)
                     .get(0);
@@ -756,7 +762,6 @@ public final class MariadbEngine extends SqlEngine {
                 throw e;
             }
             LOG.warn("{}; discarding the remainder, which the source will resend", e.getMessage());
-            return latest;
         }
     }
 
@@ -764,17 +769,25 @@ public final class MariadbEngine extends SqlEngine {
      * Waits until the server has applied everything up to the position.
      *
      * @param positions a recent result of {@link #POSITIONS_SQL}
+     * @param untilTableRebuild true to return early if the applier is rebuilding a table, which may take hours
      * @return the current result of that query
      */
     private QueryResult awaitApplied(
-            QueryResult positions, String target, @Nullable ApplierStallDetector stallDetector, long deadline)
+            QueryResult positions,
+            String target,
+            @Nullable ApplierStallDetector stallDetector,
+            boolean untilTableRebuild,
+            long deadline)
             throws EngineException {
         String operation = "applying everything up to " + target;
         boolean polled = false;
         boolean delayRemoved = false;
         while (true) {
             // The server's own earlier writes are only in the binary log state, which MASTER_GTID_WAIT ignores.
-            if (union(parse(positions.text(0, 0)), parse(positions.text(0, 1))).covers(parse(target))) {
+            if (preparer()
+                    .unloggedGtids()
+                    .position(positions.text(0, 0), positions.text(0, 1))
+                    .covers(parse(target))) {
                 if (delayRemoved) {
                     MariadbDelay.switchToGtid(commands, deadline);
                 }
@@ -801,6 +814,9 @@ public final class MariadbEngine extends SqlEngine {
                     throw new EngineException(operation
                             + ": the applier thread is stopped, so the relay log is lost; applied so far: "
                             + positions.text(0, 0));
+                }
+                if (untilTableRebuild && !delayRemoved && tableRebuilds.isRebuilding(deadline)) {
+                    return positions;
                 }
                 if (stallDetector != null && stallDetector.isStalled(positions.text(0, 0), System.nanoTime())) {
                     evictor.disconnectReaders(deadline);
@@ -866,7 +882,7 @@ public final class MariadbEngine extends SqlEngine {
         try {
             commands.tryRun("KILL QUERY ID " + results.get(0).text(0, 0), deadline);
         } catch (MysqlException e) {
-            if (e.code() != NO_SUCH_QUERY) {
+            if (e.code() != MysqlException.NO_SUCH_QUERY) {
                 throw commands.failure(operation, e);
             }
             return;
@@ -925,6 +941,11 @@ public final class MariadbEngine extends SqlEngine {
         long deadline = System.nanoTime() + timeout.toNanos();
         String operation = "replicating from " + request.source();
         rebuilds.requireCompleteData(operation);
+        if (applierStopPending && commands.connection().isPending()) {
+            tableRebuilds.kill(deadline);
+        } else {
+            applierStopPending = false;
+        }
         evictor.awaitPendingStatement(operation, deadline);
         ServerProcess server = local.process();
         if (serverIds.apply(commands, server.instance(), deadline)) {
@@ -952,13 +973,13 @@ public final class MariadbEngine extends SqlEngine {
                             + SqlLiterals.quote(relayRecovery.received().toString()) + ", "
                             + formatSeconds((deadline - System.nanoTime()) / 2) + ")",
                     deadline);
-            evictor.runEvictingReaders(operation, "STOP SLAVE", deadline);
+            stopApplier(operation, deadline);
         }
         if (skipped || resumed) {
             results = commands.run(operation, readOnlySql, deadline);
             status = observer.updateReplication(results, 2);
         }
-        String semiSyncSql = status.semiSync().replicaEnabled() != request.sendsAcks()
+        String semiSyncSql = !status.matchesAcks(request.sendsAcks())
                 ? "SET GLOBAL rpl_semi_sync_slave_enabled=" + (request.sendsAcks() ? 1 : 0) + ";"
                 : "";
         try {
@@ -1011,6 +1032,40 @@ public final class MariadbEngine extends SqlEngine {
         }
         if (status.semiSync().sourceEnabled()) {
             commands.run(operation, "SET GLOBAL rpl_semi_sync_master_enabled=0", deadline);
+        }
+    }
+
+    /**
+     * Stops both replication threads, so that the next start discards the relay log. The applier first finishes its statement, so readers
+     * that block it are disconnected, and a table rebuild is killed.
+     *
+     * @return the final result of {@link #POSITIONS_SQL}
+     */
+    private QueryResult stopApplier(String operation, long deadline) throws EngineException {
+        ResumableQuery stop = new ResumableQuery("STOP SLAVE;" + POSITIONS_SQL + ";" + probeSql());
+        ApplierStallDetector stallDetector = new ApplierStallDetector();
+        boolean killed = false;
+        applierStopPending = true;
+        while (true) {
+            if (stallDetector.isStalled("", System.nanoTime())) {
+                evictor.disconnectReaders(deadline);
+            }
+            try {
+                List<QueryResult> results =
+                        commands.tryRun(stop, Math.min(deadline, System.nanoTime() + WAIT_STEP_MILLIS * 1_000_000));
+                applierStopPending = false;
+                if (killed) {
+                    // A statement that completes despite the kill is in the binary log, but may be missing from
+                    // gtid_slave_pos.
+                    skipWritesOfFormerIds(results.get(1), parseProbe(results.get(2)), deadline);
+                }
+                return results.get(1);
+            } catch (MysqlException e) {
+                if (e.kind() != MysqlException.Kind.TIMEOUT || System.nanoTime() - deadline >= 0) {
+                    throw commands.failure(operation, e);
+                }
+            }
+            killed |= tableRebuilds.kill(deadline);
         }
     }
 
@@ -1099,6 +1154,12 @@ public final class MariadbEngine extends SqlEngine {
                 LOG.warn("{}: cannot change the channel's options: {}", operation, e.getMessage());
                 commands.run(operation, semiSyncSql + "START SLAVE", deadline);
             }
+        } else if (sameSource && status.keepsApplierStopped(request.sendsAcks())) {
+            commands.run(operation, semiSyncSql + "DO 0", deadline);
+            if (!reconnectWithoutAcks(request.source(), operation, deadline)) {
+                stopReceiver(operation, deadline);
+                commands.run(operation, "START SLAVE IO_THREAD", deadline);
+            }
         } else if (sameSource) {
             boolean stopped = status.receiver() == ReplicaStatus.ReceiverState.STOPPED;
             boolean restart = request.reconnect() || !semiSyncSql.isEmpty();
@@ -1113,6 +1174,26 @@ public final class MariadbEngine extends SqlEngine {
         } else {
             repoint(request.source(), status, positions, semiSyncSql, operation, deadline);
         }
+    }
+
+    /**
+     * Resets the receiver's connection, so that it reconnects and reads the semi-sync setting again. With the applier stopped, a restart of the
+     * receiver would discard the relay log, and acknowledged transactions would be missing until they are fetched again.
+     *
+     * @return false if the receiver may still send acks
+     */
+    private boolean reconnectWithoutAcks(HostPort source, String operation, long deadline) throws EngineException {
+        if (local.resetOutgoing(source.port(), local.process()) <= 0) {
+            return false;
+        }
+        long halfDeadline = System.nanoTime() + (deadline - System.nanoTime()) / 2;
+        while (observer.queryReplication(operation, deadline).maySendAcks()) {
+            if (System.nanoTime() - halfDeadline >= 0) {
+                return false;
+            }
+            LockSupport.parkNanos(QUERY_WAIT_NANOS);
+        }
+        return true;
     }
 
     // Errant transactions and rebuilds.
@@ -1141,7 +1222,7 @@ public final class MariadbEngine extends SqlEngine {
     @Override
     void replaceData(HostPort donor, RebuildOptions options, ProgressListener progress, long deadline)
             throws EngineException {
-        new MariadbBackupRestore(rebuilds, donor, options, tls, progress, deadline).run();
+        new MariadbBackupRestore(rebuilds, preparer().unloggedGtids(), donor, options, tls, progress, deadline).run();
     }
 
     /**
@@ -1166,16 +1247,17 @@ public final class MariadbEngine extends SqlEngine {
         }
         if (status.applierRunning() && !MariadbDelay.isDelayed(commands, deadline)) {
             // Stopping the applier too would discard the unapplied relay log.
-            positions = awaitAppliedOrStall(
+            awaitAppliedOrStall(
                     positions, status.received().toString(), !source.equals(initialStatus.source()), deadline);
-        } else if (initialStatus.receiver() != ReplicaStatus.ReceiverState.STOPPED) {
-            positions = commands.run(operation, POSITIONS_SQL, deadline).get(0);
+        }
+        if (!newChannel) {
+            positions = stopApplier(operation, deadline);
         }
         relayRecovery.onDropped(union(parse(positions.text(0, 0)), parse(positions.text(0, 1))));
         boolean hasLocalWrites = !parse(positions.text(0, 0)).covers(parse(positions.text(0, 1)));
         evictor.runEvictingReaders(
                 operation,
-                (newChannel ? "" : "STOP SLAVE;") + semiSyncSql + "CHANGE MASTER TO MASTER_HOST="
+                semiSyncSql + "CHANGE MASTER TO MASTER_HOST="
                         + SqlLiterals.quote(source.host())
                         + ", MASTER_PORT=" + source.port()
                         // The agents' connectivity checks have tested the login with this account.

@@ -5,7 +5,10 @@ import java.util.List;
 import java.util.Objects;
 import java.util.stream.Stream;
 import org.haarbiter.common.model.ClusterNode;
+import org.haarbiter.common.model.DataContents;
 import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ShardStatus;
 import org.haarbiter.common.model.position.Position;
@@ -328,6 +331,14 @@ public record ReceivedReport(
         return group.protocol().refetchesOwnWritesWithAcks() ? null : missingOwnWrites(source, group);
     }
 
+    /** The problem of a MySQL server that could not send acks, or not wait for them as the primary; null if it has none. */
+    public @Nullable Problem missingSemiSyncPlugin() {
+        return report.problems().stream()
+                .filter(problem -> problem.code() == ProblemCode.SEMI_SYNC_PLUGIN_MISSING)
+                .findFirst()
+                .orElse(null);
+    }
+
     /** True if the member has lost writes of its own, which its engine fetches again only while it sends acks. */
     public boolean needsAcksToRefetch(@Nullable ReceivedReport source, Group group) {
         return group.protocol().refetchesOwnWritesWithAcks() && missingOwnWrites(source, group) != null;
@@ -366,9 +377,24 @@ public record ReceivedReport(
         if (missesPurgedFrom(source)) {
             return "is missing transactions that " + source.report.member() + " has purged";
         }
+        if (isWiped(group)) {
+            return "is empty, and replication may not restore all data";
+        }
         return lostOwnWrites(source, group) == null
                 ? null
                 : "is missing transactions that it wrote itself, which replication skips";
+    }
+
+    /**
+     * True if a SQL member of a group with data has lost all of it, as with a new disk. The binary logs of its source may not begin where the
+     * data does, even if none was purged.
+     */
+    public boolean isWiped(Group group) {
+        return group.protocol().gtidBased()
+                && report.data().contents() == DataContents.NONE
+                && report.source() == null
+                && received.isEmpty()
+                && !group.minPosition().isEmpty();
     }
 
     /** True if the member was fenced or drained at this epoch, and is not writable. */

@@ -117,8 +117,13 @@ public final class SyncSetPlanner {
             roles.put(
                     replica.name(), chosen.contains(replica) ? AckRole.SYNC : mayAck ? AckRole.LEAVING : AckRole.ASYNC);
         }
-        String lostSite =
-                chosen.isEmpty() ? lostOtherSite(group, group.member(candidate).site(), snapshot::isSilent) : null;
+        // After a recent partition, no heartbeat is overdue until the silence has lasted as long.
+        String lostSite = chosen.isEmpty()
+                ? lostOtherSite(
+                        group,
+                        group.member(candidate).site(),
+                        member -> snapshot.isSilent(member) || !snapshot.isFresh(member))
+                : null;
         return new InitialAcks(roles, lostSite == null ? "" : lostSite);
     }
 
@@ -170,7 +175,10 @@ public final class SyncSetPlanner {
         return !sealed && replica.ackRole() != AckRole.ASYNC;
     }
 
-    /** The role of a member that joins a steady group. It acknowledges at once if it is up to date, or if no other replica could. */
+    /**
+     * The role of a member that joins a steady group. It acknowledges at once if it is up to date, or if no other replica could. Its history
+     * must be complete too: every failover would need its seal, which does not count until then.
+     */
     static AckRole atJoin(GroupSnapshot snapshot, Member member, ReceivedReport lastReport, ReceivedReport primary) {
         Group group = snapshot.adopted();
         if (!appliesTo(group)) {
@@ -181,8 +189,9 @@ public final class SyncSetPlanner {
                         replica -> replica.ackRole() == AckRole.SYNC && snapshot.runningReport(replica.name()) != null);
         boolean wanted = group.isRemote(member) || !prefersRemote(snapshot)
                 ? needed
-                        || GoalPlanner.isRecent(
-                                lastReport.applied(), primary, snapshot.positions(), snapshot.settings())
+                        || (lastReport.data().isComplete()
+                                && GoalPlanner.isRecent(
+                                        lastReport.applied(), primary, snapshot.positions(), snapshot.settings()))
                 : needed && !hasRunningRemoteMember(snapshot);
         if (wanted && isSuitable(snapshot, member)) {
             return AckRole.SYNC;

@@ -256,15 +256,17 @@ final class SyncSetRule {
                 && !lastReport.mayBeClone(group)
                 && lastReport.isReplicating()
                 && lastReport.report().hasSource(group.primaryMember().address())
+                && lastReport.missingSemiSyncPlugin() == null
                 && Nanos.ofMillis(lastReport.report().sourceLastSeenMillis())
                         < snapshot.heartbeatTimeoutNanos(group.primary())
                 && GoalPlanner.isRecent(lastReport.received(), primary, snapshot.positions(), snapshot.settings());
     }
 
-    /** True if the replica has applied a position that the primary had after it began to receive. */
+    /** True if the replica's history is complete, and it has applied a position that the primary had after it began to receive. */
     private boolean hasApplied(Member replica) {
         ReceivedReport lastReport = snapshot.reportOf(replica.name());
         return lastReport != null
+                && lastReport.data().isComplete()
                 && snapshot.positions().caughtUpNanos(lastReport.applied())
                         >= lastReport.since().sourceNanos();
     }
