@@ -120,7 +120,8 @@ class ConsoleIT {
                 .as("the lag of a dead member")
                 .containsExactly("\u2013");
         browser.await(
-                "a sync replica", () -> cells(browser, "Members", "Acks", "").contains("sync"));
+                "an asynchronous replica",
+                () -> cells(browser, "Members", "Acks", "").contains("async"));
         assertThat(HactlRunner.capture(cluster, "pause", TestCluster.GROUP, "--reason", "a test")
                         .exitCode())
                 .isZero();
