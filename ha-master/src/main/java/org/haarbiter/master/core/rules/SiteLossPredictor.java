@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  * Computes a {@link SiteLossForecast}. It gives the rules' own checks a snapshot in which the site's members have fallen silent, so a change
  * of those checks changes the forecast too. An instance evaluates one group and one site.
  */
-final class SiteLossPredictor {
+public final class SiteLossPredictor {
     private static final String NOTHING = "nothing";
 
     private static final Remedy SPREAD_MASTERS =
@@ -51,7 +51,11 @@ final class SiteLossPredictor {
         this.after = now.withSilent(this::isInSite);
     }
 
-    static SiteLossForecast predict(GroupSnapshot snapshot, MasterPlacement masters, String site) {
+    /**
+     * Predicts the loss of a site, which need not have a member of the group. A pure function. For a Redis Cluster shard it takes time in
+     * proportion to the number of groups in the fleet.
+     */
+    public static SiteLossForecast predict(GroupSnapshot snapshot, MasterPlacement masters, String site) {
         Group group = snapshot.group();
         if (group == null) {
             return notAdopted(snapshot, site);
