@@ -729,7 +729,8 @@ public final class AgentCore {
                 reconciler.rejectsReads(server),
                 checks.delayed(),
                 checks.sentinelAttached(),
-                checks.backupPortUnavailable(), server.problems().stream().anyMatch(problem -> problem.code() == ProblemCode.SEMI_SYNC_PLUGIN_MISSING));
+                checks.backupPortUnavailable(),
+                server.problems().stream().anyMatch(problem -> problem.code() == ProblemCode.SEMI_SYNC_PLUGIN_MISSING));
     }
 
     private String savedTransactions() {

@@ -406,7 +406,8 @@ final class Reconciler {
             case KILLED -> new Step.Kill(goal.epoch());
             case REPLICA -> {
                 RoleGoal.Replica replica = (RoleGoal.Replica) goal.target();
-                if ((replica.sendsAcks() || server.sendsAcks()) && capabilities.protocol().gtidBased()
+                if ((replica.sendsAcks() || server.sendsAcks())
+                        && capabilities.protocol().gtidBased()
                         && ackLease.hasExpired(server, heartbeats.acceptedNanos(), nowNanos)) {
                     yield state.sealedEpoch() == goal.epoch() ? null : new Step.Seal(goal.epoch());
                 }

@@ -27,7 +27,8 @@ public record CheckResults(
         boolean rejectsReads,
         boolean delayed,
         boolean sentinelAttached,
-        boolean backupPortUnavailable, boolean semiSyncMissing) {
+        boolean backupPortUnavailable,
+        boolean semiSyncMissing) {
     /** No check has found anything. */
     public static final CheckResults NONE = of(List.of(), ConfigSnapshot.UNKNOWN);
 
@@ -62,12 +63,20 @@ public record CheckResults(
                 rejectsReads,
                 delayed,
                 sentinelAttached,
-                backupPortUnavailable, semiSyncMissing);
+                backupPortUnavailable,
+                semiSyncMissing);
     }
 
     /** A copy with this value of {@link #rejectsReads}. */
     public CheckResults withRejectsReads(boolean rejects) {
         return new CheckResults(
-                blockers, connectivityFailures, config, rejects, delayed, sentinelAttached, backupPortUnavailable, semiSyncMissing);
+                blockers,
+                connectivityFailures,
+                config,
+                rejects,
+                delayed,
+                sentinelAttached,
+                backupPortUnavailable,
+                semiSyncMissing);
     }
 }

@@ -326,7 +326,8 @@ public final class MessageDecoder {
                 message.getRejectsReads(),
                 message.getDelayed(),
                 message.getSentinelAttached(),
-                message.getBackupPortUnavailable(), message.getSemiSyncMissing());
+                message.getBackupPortUnavailable(),
+                message.getSemiSyncMissing());
     }
 
     private static ConfigSnapshot config(ConfigSnapshotMessage message) throws WireException {

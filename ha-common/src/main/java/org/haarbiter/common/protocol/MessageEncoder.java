@@ -333,7 +333,8 @@ public final class MessageEncoder {
                 .setRejectsReads(checks.rejectsReads())
                 .setDelayed(checks.delayed())
                 .setSentinelAttached(checks.sentinelAttached())
-                .setBackupPortUnavailable(checks.backupPortUnavailable()).setSemiSyncMissing(checks.semiSyncMissing());
+                .setBackupPortUnavailable(checks.backupPortUnavailable())
+                .setSemiSyncMissing(checks.semiSyncMissing());
         if (!checks.config().equals(ConfigSnapshot.UNKNOWN)) {
             message.setConfig(encode(checks.config()));
         }

@@ -122,7 +122,8 @@ public final class RandomMessages {
                         random.nextBoolean(),
                         random.nextBoolean(),
                         random.nextBoolean(),
-                        random.nextBoolean(), random.nextBoolean()),
+                        random.nextBoolean(),
+                        random.nextBoolean()),
                 random.nextBoolean() ? null : preparation(),
                 random.nextBoolean()
                         ? VirtualIpStatus.NONE

@@ -565,7 +565,8 @@ final class ScenarioAgent {
                                 rejectsReads,
                                 reports(ProblemCode.DELAYED_REPLICA),
                                 reports(ProblemCode.REDIS_SENTINEL_ATTACHED),
-                                reports(ProblemCode.BACKUP_PORT_UNAVAILABLE), reports(ProblemCode.SEMI_SYNC_PLUGIN_MISSING)),
+                                reports(ProblemCode.BACKUP_PORT_UNAVAILABLE),
+                                reports(ProblemCode.SEMI_SYNC_PLUGIN_MISSING)),
                         finishedTask == null
                                 ? null
                                 : new PreparationStatus(

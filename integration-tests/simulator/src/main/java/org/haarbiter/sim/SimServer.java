@@ -1526,7 +1526,8 @@ final class SimServer extends SimProcess {
                         false,
                         false,
                         false,
-                        false, false),
+                        false,
+                        false),
                 true,
                 relayLogRecovery,
                 0);

@@ -268,7 +268,8 @@ final class SqlObserver implements AutoCloseable {
                                 frequentResults.rejectsReads(),
                                 frequentResults.isDelayed(),
                                 false,
-                                backupProblem != null, false))
+                                backupProblem != null,
+                                false))
                 .withFullResponse(statusFresh);
         return frequentResults.isLastResort() || slowResults.isLastResort()
                 ? observation.withPriority(Observation.LAST_PRIORITY)

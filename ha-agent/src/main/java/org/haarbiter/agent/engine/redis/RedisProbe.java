@@ -257,7 +257,8 @@ final class RedisProbe extends RedisServerProbe {
                         false,
                         false,
                         housekeeper.sentinelAttached(),
-                        false, false),
+                        false,
+                        false),
                 !info.loading(),
                 false,
                 0);

@@ -3,7 +3,6 @@ package org.haarbiter.master.core.observed;
 import java.util.ArrayList;
 import java.util.List;
 import org.haarbiter.common.model.ConnectivityFailure;
-import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Group;
@@ -91,10 +90,12 @@ public final class EligibilityCheck {
             return lastReport.report().checks().blockers().get(0).text();
         }
         // The agent of an asynchronous replica does not know that its group needs the plugins.
-        if (lastReport != null && lastReport.report().checks().semiSyncMissing() && snapshot.adopted().durability() == Durability.LOSSLESS) {
-return "it lacks a semi-sync plugin";
-}
-ConnectivityFailure failure = connectivityFailure(snapshot, member.name());
+        if (lastReport != null
+                && lastReport.report().checks().semiSyncMissing()
+                && snapshot.adopted().durability() == Durability.LOSSLESS) {
+            return "it lacks a semi-sync plugin";
+        }
+        ConnectivityFailure failure = connectivityFailure(snapshot, member.name());
         return failure == null ? null : "no replica could replicate from it: " + failure.reason();
     }
 

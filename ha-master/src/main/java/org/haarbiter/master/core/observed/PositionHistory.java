@@ -12,12 +12,12 @@ import org.jspecify.annotations.Nullable;
  */
 public final class PositionHistory {
     /**
- * The maximum lag of a replica that counts as caught up. Commits that start to wait for a replica with more lag
- * would block until it catches up. With infrequent reports, no lag is known to be below the heartbeat timeout.
- */
-public static final int MAX_LAG_MILLIS = 2_000;
+     * The maximum lag of a replica that counts as caught up. Commits that start to wait for a replica with more lag
+     * would block until it catches up. With infrequent reports, no lag is known to be below the heartbeat timeout.
+     */
+    public static final int MAX_LAG_MILLIS = 2_000;
 
-private static final int MAX_SAMPLES = 128;
+    private static final int MAX_SAMPLES = 128;
 
     /**
      * Maximum total length of all positions in text form. Less history is kept for a primary that has a hundred
@@ -80,12 +80,12 @@ private static final int MAX_SAMPLES = 128;
     }
 
     /** True if the position has what the primary had a moment before its report. */
-public boolean isRecent(Position position, ReceivedReport primary, RuleSettings settings) {
-long maxLagNanos = Nanos.ofMillis(Math.max(MAX_LAG_MILLIS, settings.heartbeatTimeoutMillis()));
-return caughtUpNanos(position) > primary.arrivedNanos() - maxLagNanos;
-}
+    public boolean isRecent(Position position, ReceivedReport primary, RuleSettings settings) {
+        long maxLagNanos = Nanos.ofMillis(Math.max(MAX_LAG_MILLIS, settings.heartbeatTimeoutMillis()));
+        return caughtUpNanos(position) > primary.arrivedNanos() - maxLagNanos;
+    }
 
-/**
+    /**
      * The latest time at which the position is known to have covered the primary's; {@link Long#MIN_VALUE} if there is
      * none.
      */

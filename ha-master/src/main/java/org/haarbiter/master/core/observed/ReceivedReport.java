@@ -7,8 +7,6 @@ import java.util.stream.Stream;
 import org.haarbiter.common.model.ClusterNode;
 import org.haarbiter.common.model.DataContents;
 import org.haarbiter.common.model.MemberReport;
-import org.haarbiter.common.model.Problem;
-import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ShardStatus;
 import org.haarbiter.common.model.position.Position;
@@ -419,12 +417,12 @@ public record ReceivedReport(
     }
 
     /** How long this primary has had too few sync replicas, or a commit has waited, in ns. */
-public long blockedNanos(long nowNanos) {
-long shortfallNanos = since.acksShortfallNanos() == Long.MAX_VALUE ? 0 : nowNanos - since.acksShortfallNanos();
-return Math.max(Nanos.ofMillis(Math.max(0, report.waitingMillis())), shortfallNanos);
-}
+    public long blockedNanos(long nowNanos) {
+        long shortfallNanos = since.acksShortfallNanos() == Long.MAX_VALUE ? 0 : nowNanos - since.acksShortfallNanos();
+        return Math.max(Nanos.ofMillis(Math.max(0, report.waitingMillis())), shortfallNanos);
+    }
 
-/** True if the member's receiver and applier are both running. */
+    /** True if the member's receiver and applier are both running. */
     public boolean isReplicating() {
         return report.receiving() && report.applying();
     }

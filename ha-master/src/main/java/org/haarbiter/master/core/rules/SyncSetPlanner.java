@@ -1,6 +1,5 @@
 package org.haarbiter.master.core.rules;
 
-import org.haarbiter.master.core.observed.Nanos;
 import java.util.Collection;
 import java.util.List;
 import java.util.SortedSet;
@@ -9,6 +8,7 @@ import java.util.function.Predicate;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.master.core.observed.EligibilityCheck;
 import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.state.AckRole;
 import org.haarbiter.master.core.state.Group;
@@ -49,7 +49,7 @@ public final class SyncSetPlanner {
                 && (lastReport == null || !lastReport.report().checks().delayed());
     }
 
-        /** True if commits that began to wait for this replica would not be delayed, and it could take over with them. */
+    /** True if commits that began to wait for this replica would not be delayed, and it could take over with them. */
     static boolean isReady(GroupSnapshot snapshot, Member replica, ReceivedReport primary) {
         ReceivedReport lastReport = snapshot.runningReport(replica.name());
         Group group = snapshot.adopted();
@@ -64,7 +64,7 @@ public final class SyncSetPlanner {
                 && snapshot.positions().isRecent(lastReport.received(), primary, snapshot.settings());
     }
 
-/** True if no member but these two could acknowledge commits. */
+    /** True if no member but these two could acknowledge commits. */
     static boolean hasNoThirdMember(GroupSnapshot snapshot, String first, String second) {
         Group group = snapshot.adopted();
         return group.members().values().stream()
@@ -79,8 +79,7 @@ public final class SyncSetPlanner {
         return primary != null
                 && group.syncSet().stream().allMatch(replica -> replica.name().equals(member))
                 && group.replicas().stream()
-                        .anyMatch(replica ->
-                                replica.ackRole() == AckRole.ASYNC && isReady(snapshot, replica, primary));
+                        .anyMatch(replica -> replica.ackRole() == AckRole.ASYNC && isReady(snapshot, replica, primary));
     }
 
     /**
@@ -157,7 +156,7 @@ public final class SyncSetPlanner {
                     .filter(replica -> !replica.site().equals(candidate.site()))
                     .toList();
             // A planned switch must not weaken the guarantee. The drained primary rejoins soon, except in a pause.
-boolean awaitsOldPrimary = group.phase() instanceof Phase.Draining
+            boolean awaitsOldPrimary = group.phase() instanceof Phase.Draining
                     && snapshot.pause() == null
                     && group.isRemote(candidate)
                     && isSuitable(snapshot, group.primaryMember());

@@ -157,7 +157,9 @@ final class SyncSetRule {
                 - Math.max(
                         lastReport.since().replicatingNanos(),
                         lastReport.since().ackRoleNanos());
-        return !lastReport.isReplicating() && hasCurrentGoal(lastReport) && stoppedNanos >= snapshot.settings().waits().standInDelayNanos()
+        return !lastReport.isReplicating()
+                        && hasCurrentGoal(lastReport)
+                        && stoppedNanos >= snapshot.settings().waits().standInDelayNanos()
                 ? "it has not replicated for " + stoppedNanos / 1_000_000 + " ms"
                 : null;
     }
@@ -212,7 +214,8 @@ final class SyncSetRule {
         int working = workingSyncReplicas().size();
         return working == 0
                 || (working >= group.requiredAcks()
-                        && primary.blockedNanos(snapshot.nowNanos()) >= snapshot.settings().waits().standInDelayNanos());
+                        && primary.blockedNanos(snapshot.nowNanos())
+                                >= snapshot.settings().waits().standInDelayNanos());
     }
 
     private boolean isPreferred(Member replica) {
@@ -230,8 +233,7 @@ final class SyncSetRule {
         boolean noneCanReturn = group.members().values().stream()
                 .filter(member -> group.isRemote(member) && SyncSetPlanner.isSuitable(snapshot, member))
                 .allMatch(member -> snapshot.isInState(ServerState.DEAD, member.name()));
-        long lostNanos =
-                group.requiredAcks() == 0 ? snapshot.phaseNanos() : primary.blockedNanos(snapshot.nowNanos());
+        long lostNanos = group.requiredAcks() == 0 ? snapshot.phaseNanos() : primary.blockedNanos(snapshot.nowNanos());
         return noneCanReturn || lostNanos >= snapshot.settings().waits().standInDelayNanos();
     }
 
