@@ -75,7 +75,9 @@ public final class ServingSelector {
         if (member.equals(group.primary())) {
             return true;
         }
-        if (group.isOutOfService(member) || group.member(member).addition() != null || lastReport.hasMovedFrom(group.member(member))
+        if (group.isOutOfService(member)
+                || group.member(member).addition() != null
+                || lastReport.hasMovedFrom(group.member(member))
                 || lastReport.report().checks().rejectsReads()) {
             return false;
         }

@@ -153,7 +153,7 @@ public final class SiteLossPredictor {
         if (undecided != null) {
             return undecided;
         }
-        long graceMillis = SyncSetRule.graceNanos(now) / 1_000_000;
+        long graceMillis = now.settings().waits().standInDelayNanos() / 1_000_000;
         // The required acks are lowered by at least one in each timeout.
         long waitMillis = Math.max(graceMillis, (group.requiredAcks() - acknowledging.size()) * timeoutMillis());
         if (acknowledging.isEmpty()) {

@@ -94,7 +94,7 @@ class AddReplicaIT {
                 try {
                     hactl("adopt " + group + " --yes");
                     makePrimary(1);
-hosts.await(MASTER, "hactl check | grep -E '^" + group + " +(ok|info|warning) +db-., db-.'");
+                    hosts.await(MASTER, "hactl check | grep -E '^" + group + " +(ok|info|warning) +db-., db-.'");
                     addWhileThePrimaryIsLost();
                 } finally {
                     writer.destroyForcibly().waitFor();
@@ -184,7 +184,7 @@ hosts.await(MASTER, "hactl check | grep -E '^" + group + " +(ok|info|warning) +d
         private void releaseAndLeave() throws Exception {
             assertThat(hosts.host(NEW).run("ha-agent leave").combined()).contains("is adopted");
             hosts.await(MASTER, "hactl release " + group + " --dry-run");
-hactl("release " + group + " --yes");
+            hactl("release " + group + " --yes");
             boolean newIsPrimary =
                     hosts.host(MASTER).run(health(NEW, "primary")).exitCode() == 0;
             for (int host : List.of(NEW, MASTER)) {
@@ -198,9 +198,9 @@ hactl("release " + group + " --yes");
             hosts.await(
                     MASTER,
                     health(host, "primary") + " || hactl switchover " + group + " --to db-" + host + " --reason test");
-            }
+        }
 
-final void awaitJoinOutput(String pattern) throws Exception {
+        final void awaitJoinOutput(String pattern) throws Exception {
             System.out.println(Instant.now() + " waiting for: " + pattern);
             hosts.await(NEW, "grep -E '" + pattern + "|^exit' /srv/join.log");
             run(NEW, "grep -E '" + pattern + "' /srv/join.log");

@@ -145,9 +145,9 @@ public final class SqlPreparer implements ServerPreparer {
 
     @Override
     public void beginAddition(Duration timeout) throws EngineException {
-if (!local.settings().replicationAccount().hasPassword()) {
- throw new EngineException("the agent is waiting for the replication password from the masters' join port");
-}
+        if (!local.settings().replicationAccount().hasPassword()) {
+            throw new EngineException("the agent is waiting for the replication password from the masters' join port");
+        }
         withServer("reading the server's settings", timeout, (server, session, deadline) -> {
             for (HostPort other : otherServers) {
                 requireOtherId(server.variable("server_id"), other, deadline);
