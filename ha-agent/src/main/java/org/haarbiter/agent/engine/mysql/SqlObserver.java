@@ -268,7 +268,8 @@ final class SqlObserver implements AutoCloseable {
                                 frequentResults.rejectsReads(),
                                 frequentResults.isDelayed(),
                                 false,
-                                backupProblem != null))
+                                backupProblem != null,
+                                false))
                 .withFullResponse(statusFresh);
         return frequentResults.isLastResort() || slowResults.isLastResort()
                 ? observation.withPriority(Observation.LAST_PRIORITY)
@@ -328,7 +329,7 @@ final class SqlObserver implements AutoCloseable {
                         probe.waitingCommits(),
                         queries.cancelledUpTo(),
                         status == null ? ReplicaConnections.UNKNOWN : replicaReader.last()),
-                status != null && status.semiSync().replicaEnabled(),
+                status != null && status.maySendAcks(),
                 problems,
                 new ObservedData(
                         DataValidity.VALID,

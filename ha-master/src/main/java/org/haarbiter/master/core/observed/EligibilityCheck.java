@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.haarbiter.common.model.ConnectivityFailure;
 import org.haarbiter.common.model.ServerState;
+import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
@@ -87,6 +88,12 @@ public final class EligibilityCheck {
         ReceivedReport lastReport = snapshot.reports().get(member.name());
         if (lastReport != null && !lastReport.report().checks().blockers().isEmpty()) {
             return lastReport.report().checks().blockers().get(0).text();
+        }
+        // The agent of an asynchronous replica does not know that its group needs the plugins.
+        if (lastReport != null
+                && lastReport.report().checks().semiSyncMissing()
+                && snapshot.adopted().durability() == Durability.LOSSLESS) {
+            return "it lacks a semi-sync plugin";
         }
         ConnectivityFailure failure = connectivityFailure(snapshot, member.name());
         return failure == null ? null : "no replica could replicate from it: " + failure.reason();

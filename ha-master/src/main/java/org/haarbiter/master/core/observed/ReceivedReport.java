@@ -117,6 +117,10 @@ public record ReceivedReport(
                 .orElse(null);
     }
 
+    ReceivedReport arrivedAt(long nanos) {
+        return new ReceivedReport(report, received, applied, purged, since, nanos, probedNanos, data);
+    }
+
     /** Combines a new report with the previous one. */
     public static ReceivedReport next(
             @Nullable ReceivedReport previous, MemberReport report, long arrivedNanos, long probedNanos) {
@@ -410,6 +414,12 @@ public record ReceivedReport(
     /** True if the member's agent cannot tell without a {@link CommitBarrier} that its server has everything that it acknowledged. */
     public boolean needsBarrier() {
         return !report.data().historyComplete() || report.data().unconfirmedStart();
+    }
+
+    /** How long this primary has had too few sync replicas, or a commit has waited, in ns. */
+    public long blockedNanos(long nowNanos) {
+        long shortfallNanos = since.acksShortfallNanos() == Long.MAX_VALUE ? 0 : nowNanos - since.acksShortfallNanos();
+        return Math.max(Nanos.ofMillis(Math.max(0, report.waitingMillis())), shortfallNanos);
     }
 
     /** True if the member's receiver and applier are both running. */

@@ -72,7 +72,12 @@ public record RuleSettings(
      * @param adoptionDelayMillis how long an unambiguous topology must be stable before it is adopted
      * @param syncReplicaTimeoutMillis how long commits may block on missing acks before the required acks are lowered
      */
-    public record Waits(int drainTimeoutMillis, int adoptionDelayMillis, int syncReplicaTimeoutMillis) {}
+    public record Waits(int drainTimeoutMillis, int adoptionDelayMillis, int syncReplicaTimeoutMillis) {
+        /** How long a sync replica may fail before another takes its place, in ns. Commits then continue within the timeout. */
+        public long standInDelayNanos() {
+            return Nanos.ofMillis(syncReplicaTimeoutMillis) / 2;
+        }
+    }
 
     /** A copy with these policies. */
     public RuleSettings withPolicies(DefaultPolicies other) {

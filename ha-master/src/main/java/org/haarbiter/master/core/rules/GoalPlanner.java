@@ -40,12 +40,6 @@ import org.jspecify.annotations.Nullable;
 
 /** Computes the leader's goal for each member, as a function of the log and of the agents' reports. */
 public final class GoalPlanner {
-    /**
-     * The maximum lag of a replica that counts as caught up. Commits that start to wait for a replica with more lag
-     * would block until it catches up. With infrequent reports, no lag is known to be below the heartbeat timeout.
-     */
-    private static final int MAX_LAG_MILLIS = 2_000;
-
     private static final String OUT_OF_SYNC_REASON =
             "it is out of sync until it is verified to have no errant transactions";
 
@@ -218,7 +212,7 @@ public final class GoalPlanner {
         if (catchUp != null && catchUpSource != null) {
             RoleGoal replica = new RoleGoal.Replica(
                     catchUpSource.address(),
-                    mayRefetchOwnWrites(group, lastReport),
+                    member.ackRole() != AckRole.ASYNC && mayRefetchOwnWrites(group, lastReport),
                     catchUp.position(),
                     null,
                     null,
@@ -286,9 +280,8 @@ public final class GoalPlanner {
         if (group.durability() != Durability.LOSSLESS && group.requiredAcks() == 0) {
             return mayRefetchOwnWrites(group, lastReport);
         }
-        // The repointed replica of a switchover will acknowledge the candidate's first commits.
+
         return member.ackRole() == AckRole.SYNC
-                || !source(group, member).name().equals(group.primary())
                 || (member.ackRole() == AckRole.LEAVING && lastReport.needsAcksToRefetch(primary, group));
     }
 
@@ -471,6 +464,11 @@ public final class GoalPlanner {
             Map<String, ReceivedReport> reports,
             PositionHistory history,
             RuleSettings settings) {
+        if (primary.report().waitingMillis() >= PositionHistory.MAX_LAG_MILLIS) {
+            // The server counts the connection of a lost replica until that times out, so its count would undo the
+            // log's decision.
+            return group.requiredAcks();
+        }
         int desired = group.desiredAcks();
         int syncReplicas = primary.report().syncReplicas();
         if (primary.report().requiredAcks() < desired) {
@@ -510,19 +508,16 @@ public final class GoalPlanner {
                     && replica.ackRole() == AckRole.SYNC
                     && lastReport.report().state() == ServerState.RUNNING
                     && lastReport.report().receiving()
+                    // A replica that is cut off lacks nothing while commits wait for it.
+                    && (!group.protocol().gtidBased()
+                            || lastReport.report().sourceLastSeenMillis() < settings.heartbeatTimeoutMillis())
                     && primary.arrivedNanos() - lastReport.arrivedNanos()
                             < Nanos.ofMillis(settings.heartbeatTimeoutMillis())
-                    && isRecent(lastReport.received(), primary, history, settings)) {
+                    && history.isRecent(lastReport.received(), primary, settings)) {
                 count++;
             }
         }
         return count;
-    }
-
-    /** True if the position has what the primary had a moment ago. */
-    static boolean isRecent(Position position, ReceivedReport primary, PositionHistory history, RuleSettings settings) {
-        long maxLagNanos = Nanos.ofMillis(Math.max(MAX_LAG_MILLIS, settings.heartbeatTimeoutMillis()));
-        return history.caughtUpNanos(position) > primary.arrivedNanos() - maxLagNanos;
     }
 
     /**

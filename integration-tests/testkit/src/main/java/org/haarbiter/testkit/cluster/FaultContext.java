@@ -110,21 +110,11 @@ final class FaultContext {
     /** All hosts in the three sites, except those on the given side. */
     List<VirtualNetwork.Node> hostsExcept(List<VirtualNetwork.Node> side) {
         List<VirtualNetwork.Node> others = new ArrayList<>();
-        for (String site : List.of("north", "south", "west")) {
+        for (String site : TestTopology.SITES) {
             others.addAll(cluster.topology().siteHosts(site));
         }
         others.removeAll(side);
         return others;
-    }
-
-    /** True if the group's durability allows a promotion with the given number of sealed replicas: see {@code docs/explanation/guarantees.md}. */
-    boolean canPromote(int sealedReplicas) {
-        if (!cluster.spec().engine().isSql()) {
-            return true;
-        }
-        int replicas = cluster.spec().members() - 1;
-        int requiredAcks = cluster.spec().engine() == TestClusterSpec.Engine.MYSQL ? (replicas + 1) / 2 : 1;
-        return sealedReplicas >= replicas - requiredAcks + 1;
     }
 
     /** Sleeps for the given time, typically while a fault is active. */
