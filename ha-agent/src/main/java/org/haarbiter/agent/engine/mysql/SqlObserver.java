@@ -1,5 +1,6 @@
 package org.haarbiter.agent.engine.mysql;
 
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -170,6 +171,14 @@ final class SqlObserver implements AutoCloseable {
             }
             verifyLog(server, probe.writable(), deadline);
             replicaReader.refresh(statusConnection, server, status.semiSync().syncReplicas(), deadline);
+            if (!databases.isLocated(server.instance())) {
+                databases.locate(
+                        server.instance(),
+                        Path.of(statusConnection
+                                .run(server, "SELECT @@global.datadir", deadline)
+                                .get(0)
+                                .text(0, 0)));
+            }
             if (probe.writable()) {
                 stallResolver.onWritable(
                         statusConnection,

@@ -25,6 +25,8 @@ public final class DatabaseScanner {
     private final Path dataDirectory;
     private volatile DataContents contents = DataContents.SOME;
     private String scannedInstance = "";
+    private String locatedInstance = "";
+    private Path serverDirectory = Path.of("");
     private long scannedNanos;
 
     public DatabaseScanner(Path dataDirectory) {
@@ -36,6 +38,17 @@ public final class DatabaseScanner {
         return contents;
     }
 
+    /** True if {@link #locate} was called for this server process. Nothing is scanned before. */
+    public boolean isLocated(String instance) {
+        return instance.equals(locatedInstance);
+    }
+
+    /** Records the server's {@code datadir}. If the configured directory is another one, such as a leftover, the server never counts as empty. */
+    public void locate(String instance, Path datadir) {
+        locatedInstance = instance;
+        serverDirectory = datadir;
+    }
+
     /**
      * Reads the directory if the result may have changed. A managed server with data is read only once for each process, so that its probes
      * do not depend on its disk.
@@ -43,6 +56,9 @@ public final class DatabaseScanner {
      * @param standalone true if the server is neither managed nor a replica, so that an operator may still empty it
      */
     public void update(String instance, boolean standalone, long nowNanos) {
+        if (!isLocated(instance)) {
+            return;
+        }
         if (contents == DataContents.NONE
                 || !instance.equals(scannedInstance)
                 || (standalone && nowNanos - scannedNanos >= RESCAN_NANOS)) {
@@ -59,8 +75,8 @@ public final class DatabaseScanner {
                     return false;
                 }
             }
-            // Otherwise this is not the server's data directory.
-            return Files.isDirectory(dataDirectory.resolve("mysql"));
+            return Files.isDirectory(dataDirectory.resolve("mysql"))
+                    && Files.isSameFile(dataDirectory, serverDirectory);
         } catch (IOException | DirectoryIteratorException e) {
             LOG.debug("cannot list the databases, so the server counts as having some", e);
             return false;
@@ -69,7 +85,7 @@ public final class DatabaseScanner {
 
     private static boolean isDatabase(Path entry) throws IOException {
         String name = String.valueOf(entry.getFileName());
-        if (NOT_A_DATABASE.matcher(name).matches() || !Files.isDirectory(entry)) {
+        if (NOT_A_DATABASE.matcher(name).matches() || !(Files.isDirectory(entry) || Files.isSymbolicLink(entry))) {
             return false;
         }
         // MariaDB's installation creates this database. Unlike MySQL, it has a file there for each table.

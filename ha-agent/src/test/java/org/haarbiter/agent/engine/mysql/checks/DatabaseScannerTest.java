@@ -13,6 +13,7 @@ import org.junit.jupiter.api.io.TempDir;
 class DatabaseScannerTest {
     private static DataContents scan(Path directory) {
         DatabaseScanner scanner = new DatabaseScanner(directory);
+        scanner.locate("process", directory);
         scanner.update("process", true, 0);
         return scanner.contents();
     }
@@ -35,9 +36,20 @@ class DatabaseScannerTest {
     }
 
     @Test
+    void leftoverDirectoryOfAnotherInstallationProvesNothing(@TempDir Path leftover, @TempDir Path data)
+            throws IOException {
+        Files.createDirectory(leftover.resolve("mysql"));
+        DatabaseScanner scanner = new DatabaseScanner(leftover);
+        scanner.locate("process", data);
+        scanner.update("process", true, 0);
+        assertThat(scanner.contents()).isEqualTo(DataContents.SOME);
+    }
+
+    @Test
     void newDatabaseIsSeenAtOnce(@TempDir Path data) throws IOException {
         Files.createDirectory(data.resolve("mysql"));
         DatabaseScanner scanner = new DatabaseScanner(data);
+        scanner.locate("process", data);
         scanner.update("process", false, 0);
         assertThat(scanner.contents()).isEqualTo(DataContents.NONE);
         Files.createDirectory(data.resolve("shop"));
