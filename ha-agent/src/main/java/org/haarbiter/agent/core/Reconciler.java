@@ -413,8 +413,9 @@ final class Reconciler {
                 }
                 HostPort source = replica.source();
                 boolean reconnect = source.equals(movedSource);
-                Step.Follow follow =
-                        new Step.Follow(goal.epoch(), new FollowRequest(source, replica.sendsAcks(), reconnect));
+                Step.Follow follow = new Step.Follow(
+                        goal.epoch(),
+                        new FollowRequest(source, replica.sendsAcks(), reconnect, replica.primaryPosition() != null));
                 boolean converged = !reconnect
                         && lastFollow instanceof Step.Follow before
                         && before.request().source().equals(source)

@@ -9,8 +9,14 @@ import org.haarbiter.common.model.HostPort;
  * @param sendsAcks true if the replica must acknowledge what it receives. If false, a MySQL or MariaDB replica sends no ack once the request
  *     has succeeded
  * @param reconnect true if an existing connection must be replaced, because the source's host name has moved or the TLS options have changed
+ * @param sourceHasAll true if the source is known to have applied every acknowledged write. Until then the replica discards nothing that it
+ *     has received, because that may be the last other copy
  */
-public record FollowRequest(HostPort source, boolean sendsAcks, boolean reconnect) {
+public record FollowRequest(HostPort source, boolean sendsAcks, boolean reconnect, boolean sourceHasAll) {
+    /** A request for a writable source. */
+    public FollowRequest(HostPort source, boolean sendsAcks, boolean reconnect) {
+        this(source, sendsAcks, reconnect, true);
+    }
     /** A request that keeps an existing connection to the source. */
     public FollowRequest(HostPort source, boolean sendsAcks) {
         this(source, sendsAcks, false);

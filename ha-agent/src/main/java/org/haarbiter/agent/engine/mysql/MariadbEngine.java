@@ -745,19 +745,22 @@ public final class MariadbEngine extends SqlEngine {
      *
      * @param newSource true if the source changes. Its commits may wait for this replica, so readers that block the
      *     applier are disconnected, and a table rebuild is not awaited
+     * @param mayDiscard see {@link FollowRequest#sourceHasAll}
      */
-    private void awaitAppliedOrStall(QueryResult positions, String target, boolean newSource, long deadline)
+    private void awaitAppliedOrStall(
+            QueryResult positions, String target, boolean newSource, boolean mayDiscard, long deadline)
             throws EngineException {
         long halfDeadline = System.nanoTime() + (deadline - System.nanoTime()) / 2;
         try {
-            awaitApplied(positions, target, newSource ? repointStallDetector : null, newSource, halfDeadline);
+            awaitApplied(
+                    positions, target, newSource ? repointStallDetector : null, newSource && mayDiscard, halfDeadline);
             repointStallDetector = new ApplierStallDetector();
             stuckAt = "";
         } catch (EngineException e) {
             QueryResult latest = commands.run("reading the applied position", POSITIONS_SQL, deadline)
                     .get(0);
             String progress = latest.text(0, 0) + " of " + target;
-            if (!progress.equals(stuckAt)) {
+            if (!progress.equals(stuckAt) || !mayDiscard) {
                 stuckAt = progress;
                 throw e;
             }
@@ -994,7 +997,7 @@ public final class MariadbEngine extends SqlEngine {
                 if (request.source().equals(status.source()) && status.applierRunning()) {
                     awaitAppliedByFilePosition(operation, deadline);
                 }
-                repoint(request.source(), status, results.get(1), semiSyncSql, operation, deadline);
+                repoint(request, status, results.get(1), semiSyncSql, operation, deadline);
             } else {
                 // A manually configured channel usually reconnects only once a minute.
                 boolean hasOptions = channel.isEmpty()
@@ -1018,7 +1021,7 @@ public final class MariadbEngine extends SqlEngine {
             List<QueryResult> refreshed =
                     commands.run(operation, POSITIONS_SQL + ";" + observer.fullProbeSql(), deadline);
             repoint(
-                    request.source(),
+                    request,
                     observer.updateReplication(refreshed, 1),
                     refreshed.get(0),
                     semiSyncSql,
@@ -1145,7 +1148,7 @@ public final class MariadbEngine extends SqlEngine {
             // Prevent a second attempt from discarding the relay log: no other server may have its transactions.
             stuckAt = "";
             try {
-                repoint(request.source(), status, positions, semiSyncSql, operation, deadline - halfTimeoutNanos);
+                repoint(request, status, positions, semiSyncSql, operation, deadline - halfTimeoutNanos);
             } catch (EngineException e) {
                 if (e.getCause() != null) {
                     throw e;
@@ -1172,7 +1175,7 @@ public final class MariadbEngine extends SqlEngine {
                 commands.run(operation, semiSyncSql + "START SLAVE", deadline);
             }
         } else {
-            repoint(request.source(), status, positions, semiSyncSql, operation, deadline);
+            repoint(request, status, positions, semiSyncSql, operation, deadline);
         }
     }
 
@@ -1232,13 +1235,14 @@ public final class MariadbEngine extends SqlEngine {
      * @param positions the result of {@link #POSITIONS_SQL} at the same time
      */
     private void repoint(
-            HostPort source,
+            FollowRequest request,
             ReplicaStatus initialStatus,
             QueryResult positions,
             String semiSyncSql,
             String operation,
             long deadline)
             throws EngineException {
+        HostPort source = request.source();
         ReplicaStatus status = initialStatus;
         boolean newChannel = status.source() == null;
         if (status.receiver() != ReplicaStatus.ReceiverState.STOPPED) {
@@ -1248,7 +1252,11 @@ public final class MariadbEngine extends SqlEngine {
         if (status.applierRunning() && !MariadbDelay.isDelayed(commands, deadline)) {
             // Stopping the applier too would discard the unapplied relay log.
             awaitAppliedOrStall(
-                    positions, status.received().toString(), !source.equals(initialStatus.source()), deadline);
+                    positions,
+                    status.received().toString(),
+                    !source.equals(initialStatus.source()),
+                    request.sourceHasAll(),
+                    deadline);
         }
         if (!newChannel) {
             positions = stopApplier(operation, deadline);
