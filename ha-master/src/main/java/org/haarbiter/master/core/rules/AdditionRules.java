@@ -81,8 +81,16 @@ public final class AdditionRules {
                 || report.data().contents() != DataContents.SOME
                 || report.source() != null
                 || !server.data().isValid()
-                || (member != null && (addition == null || addition.confirmed() || member.donor() != null))) {
+                || (member != null && (member.donor() != null || (addition != null && addition.confirmed())))) {
             return false;
+        }
+        if (member != null && addition == null) {
+            // An adoption makes every reporting server a member. Data without any GTID would be erased without an
+            // export.
+            return group.protocol().gtidBased()
+                    && member.status() == MembershipStatus.OUT_OF_SYNC
+                    && server.received().isEmpty()
+                    && !primary.received().isEmpty();
         }
         if (!group.protocol().gtidBased()) {
             return member != null || server.received().transactions() <= 1;

@@ -191,7 +191,7 @@ final class FullRestartRecovery {
     /** A member, in sync or not, that may have data, or a removed member that may; null if there is none. */
     private static @Nullable String memberThatMayHaveData(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
-        for (String member : group.members().keySet()) {
+        for (String member : group.establishedMembers()) {
             ReceivedReport lastReport = snapshot.sealedReport(member);
             if (lastReport == null || !lastReport.report().data().empty()) {
                 return member;

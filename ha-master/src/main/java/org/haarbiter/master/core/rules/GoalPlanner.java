@@ -331,7 +331,7 @@ public final class GoalPlanner {
      * them. A rebuilt server's logs start after the fork, and its agent needs the full position to see that the rebuild is complete.
      */
     private static String rebuildPosition(Group group, ReceivedReport lastReport, ReceivedReport primary) {
-        if (hasNothingToSave(group, lastReport)) {
+        if (hasNothingToSave(group, lastReport, primary)) {
             return primary.received().union(lastReport.received()).toString();
         }
         Position fork = group.reusedBeyond(lastReport.report().member());
@@ -342,15 +342,19 @@ public final class GoalPlanner {
 
     /**
      * True for a new SQL member that is empty, or has an earlier copy with commits that a lossless failover has discarded. Its binary log lacks
-     * those, so it could not export them.
+     * those, so it could not export them. The same holds for a server whose erasure is confirmed, and whose own transactions are purged.
      */
-    private static boolean hasNothingToSave(Group group, ReceivedReport lastReport) {
+    private static boolean hasNothingToSave(Group group, ReceivedReport lastReport, ReceivedReport primary) {
         Member member = group.member(lastReport.report().member());
         Addition addition = member.addition();
         return addition != null
                 && group.protocol().gtidBased()
                 && lastReport.report().protocol() == group.protocol()
                 && (lastReport.report().data().contents() == DataContents.NONE
+                        || (addition.confirmed()
+                                && lastReport
+                                        .purged()
+                                        .covers(lastReport.received().minus(primary.received())))
                         || (!addition.confirmed()
                                 && member.autoRebuild() != null
                                 && group.history()

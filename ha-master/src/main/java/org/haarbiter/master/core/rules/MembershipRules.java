@@ -148,13 +148,26 @@ final class MembershipRules {
                     || !primary.received().covers(lastReport.received())) {
                 continue;
             }
+            String cause = group.rebuildRequiredMessage(name, blocker);
+            boolean unattached = primary.report().syncReplicas() <= 0;
             // If it is the only replica, only the primary has all transactions either way.
-            boolean onlyReplica =
-                    group.replicas().size() == 1 && primary.report().syncReplicas() <= 0;
-            if (onlyReplica || othersCover(snapshot, name, lastReport)) {
-                String cause = group.rebuildRequiredMessage(name, blocker);
+            if ((unattached && group.replicas().size() == 1) || othersCover(snapshot, name, lastReport)) {
                 return new Fire(
                         new MemberOutOfSync(group.name(), group.epoch(), name, cause, snapshot.timestampMillis()),
+                        cause);
+            }
+            // No other replica will ever take its place in the sync set. Model rule: REMOVAL_LOGS_POSITION.
+            Position barrier =
+                    snapshot.barrierSince(primary.since().syncReplicasNanos()).position();
+            if (unattached && barrier != null && SyncSetPlanner.hasNoThirdMember(snapshot, group.primary(), name)) {
+                return new Fire(
+                        new MemberOutOfSync(
+                                group.name(),
+                                group.epoch(),
+                                name,
+                                barrier.toString(),
+                                cause,
+                                snapshot.timestampMillis()),
                         cause);
             }
         }

@@ -52,7 +52,7 @@ final class RestoreCheck {
             return false;
         }
         Group group = snapshot.adopted();
-        List<String> returned = group.members().keySet().stream()
+        List<String> returned = group.establishedMembers().stream()
                 .filter(member -> !member.equals(lastReport.report().member()) && snapshot.sealedReport(member) != null)
                 .toList();
         boolean allReplicas = group.replicas().stream()
@@ -67,7 +67,7 @@ final class RestoreCheck {
             return true;
         }
         return lastReport.data().lostAppliedTransactions()
-                && !snapshot.adopted().members().keySet().stream().allMatch(member -> {
+                && !snapshot.adopted().establishedMembers().stream().allMatch(member -> {
                     ReceivedReport other = snapshot.sealedReport(member);
                     return other != null
                             && PositionComparison.coversAll(snapshot, lastReport.received(), List.of(other));

@@ -45,6 +45,7 @@ public final class SyncSetPlanner {
     public static boolean isSuitable(GroupSnapshot snapshot, Member member) {
         ReceivedReport lastReport = snapshot.reportOf(member.name());
         return member.electable()
+                && member.addition() == null
                 && !snapshot.adopted().isOutOfService(member.name())
                 && (lastReport == null || !lastReport.report().checks().delayed());
     }
@@ -88,6 +89,7 @@ public final class SyncSetPlanner {
      */
     public static @Nullable String onlyOtherSite(Group group, String primarySite) {
         List<String> others = group.members().values().stream()
+                .filter(member -> member.addition() == null)
                 .map(Member::site)
                 .filter(site -> !site.equals(primarySite))
                 .distinct()
@@ -104,7 +106,8 @@ public final class SyncSetPlanner {
     static @Nullable String lostOtherSite(Group group, String primarySite, Predicate<String> isLost) {
         String site = onlyOtherSite(group, primarySite);
         return group.members().values().stream()
-                        .allMatch(member -> !member.site().equals(site) || isLost.test(member.name()))
+                        .allMatch(member ->
+                                !member.site().equals(site) || member.addition() != null || isLost.test(member.name()))
                 ? site
                 : null;
     }

@@ -109,8 +109,14 @@ public final class TransitionEffects {
         Member logged = group == null ? null : group.members().get(member.member());
         Addition addition = logged == null ? null : logged.addition();
         if (addition != null) {
+            ReceivedReport server = reports.get(member.member());
+            ReceivedReport primary = group == null ? null : reports.get(group.primary());
+            boolean gotOwnData = group != null
+                    && server != null
+                    && primary != null
+                    && AdditionRules.hasForeignData(group, server, primary);
             // Only a fenced server is restarted, and none is changed during its copy.
-            return !member.writable() && member.data().validity() == DataValidity.VALID
+            return !gotOwnData && !member.writable() && member.data().validity() == DataValidity.VALID
                     ? goal.withTask(addition.task())
                     : goal;
         }

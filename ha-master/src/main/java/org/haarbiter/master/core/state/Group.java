@@ -231,6 +231,14 @@ public record Group(
         return replicas;
     }
 
+    /** The names of the members, except those that are still {@linkplain Addition being added} and so prove nothing about the data. */
+    public List<String> establishedMembers() {
+        return members.values().stream()
+                .filter(member -> member.addition() == null)
+                .map(Member::name)
+                .toList();
+    }
+
     /** The {@link #replicas} that may acknowledge the primary's commits: the R replicas of the lossless proof. */
     public List<Member> syncSet() {
         List<Member> counted = replicas();

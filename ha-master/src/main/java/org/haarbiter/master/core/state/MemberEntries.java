@@ -374,11 +374,19 @@ public final class MemberEntries {
 
     /**
      * A replica no longer counts as in sync, for example after its server exited. The others have everything that it
-     * acknowledged.
+     * acknowledged, or the minimum position does.
+     *
+     * @param minPosition what every later candidate must have besides the current minimum position; empty for nothing
      */
     @LogEntry.Kind("member-out-of-sync")
-    public record MemberOutOfSync(String group, long epoch, String member, String evidence, long timestampMillis)
+    public record MemberOutOfSync(
+            String group, long epoch, String member, String minPosition, String evidence, long timestampMillis)
             implements AtEpoch {
+        /** Creates the entry for a replica whose writes the others have. */
+        public MemberOutOfSync(String group, long epoch, String member, String evidence, long timestampMillis) {
+            this(group, epoch, member, "", evidence, timestampMillis);
+        }
+
         @Override
         public @Nullable GroupChange change(Group current, ClusterState state, long index) {
             if (!current.phase().isSteady()
@@ -387,6 +395,7 @@ public final class MemberEntries {
                 return null;
             }
             Group next = current.withMember(current.member(member).withStatus(MembershipStatus.OUT_OF_SYNC));
+            next = minPosition.isEmpty() ? next : next.withMinPositionCovering(minPosition);
             String message = member + " is out of sync and no longer counts as a sync replica";
             return GroupChange.of(next, message, "member", member, "evidence", evidence);
         }
