@@ -88,9 +88,18 @@ class RootHelperTest {
     }
 
     @Test
+    void linesThatAReleaseKeepsDoNotPreventALeave() throws Exception {
+        mainFile("");
+        configure("read_only=ON\ngtid_mode=OFF_PERMISSIVE\nlog_bin=binlog");
+        assertThat(installer().isInstalled()).isFalse();
+        configure("read_only=ON\nsync_binlog=1");
+        assertThat(installer().isInstalled()).isTrue();
+    }
+
+    @Test
     void rejectsMalformedRequests() throws Exception {
         mainFile("");
-        configure("read_only=ON");
+        configure("offline_mode=ON");
         assertThat(serve("configure\n")).contains("incomplete");
         assertThat(serve("stop ssh.service\n\0")).contains("Unknown request");
         assertThat(configure("#".repeat(70_000))).contains("longer than");

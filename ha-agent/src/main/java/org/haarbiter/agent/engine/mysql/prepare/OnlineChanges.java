@@ -99,10 +99,11 @@ final class OnlineChanges {
     }
 
     /**
- * Waits until the source has finished the transactions of its previous gtid_mode, and the replica has applied all it has logged.
- *
- * @return the source's binary log status that the replica has reached
- */ private QueryResult catchUp(SqlServerState server) throws EngineException, MysqlException {
+     * Waits until the source has finished the transactions of its previous gtid_mode, and the replica has applied all it has logged.
+     *
+     * @return the source's binary log status that the replica has reached
+     */
+    private QueryResult catchUp(SqlServerState server) throws EngineException, MysqlException {
         Credentials account = local.settings().replication();
         QueryResult position;
         try (MysqlConnection source = local.openRemoteSession(server.source(), account, deadline)) {
@@ -124,18 +125,29 @@ final class OnlineChanges {
         String target = position.text(0, 0) + ":" + position.text(0, 1);
         String waitSql = server.translate("SELECT SOURCE_POS_WAIT(") + SqlLiterals.quote(position.text(0, 0)) + ", "
                 + position.number(0, "Position", 0) + ", 1, '') AS EVENTS";
-        while (session.run(waitSql, deadline + CLEANUP_TIMEOUT_NANOS).get(0).number(0, "EVENTS", -1) < 0 && !hasReachedWithoutFilePosition(position)) { pause("the replica has applied " + target + "; its replication must run without a delay", deadline); }
-return position; }
+        while (session.run(waitSql, deadline + CLEANUP_TIMEOUT_NANOS).get(0).number(0, "EVENTS", -1) < 0
+                && !hasReachedWithoutFilePosition(position)) {
+            pause("the replica has applied " + target + "; its replication must run without a delay", deadline);
+        }
+        return position;
+    }
 
-private boolean hasReachedWithoutFilePosition(QueryResult position) throws MysqlException {
- return hasNoFilePosition(SqlServerState.read(session, deadline))
-  && session.run("SELECT GTID_SUBSET(" + SqlLiterals.quote(position.text(0, "Executed_Gtid_Set").replace("\n", "")) + ", @@global.gtid_executed)", deadline).get(0).text(0, 0).equals("1");
-}
+    private boolean hasReachedWithoutFilePosition(QueryResult position) throws MysqlException {
+        return hasNoFilePosition(SqlServerState.read(session, deadline))
+                && session.run(
+                                "SELECT GTID_SUBSET("
+                                        + SqlLiterals.quote(position.text(0, "Executed_Gtid_Set")
+                                                .replace("\n", "")) + ", @@global.gtid_executed)",
+                                deadline)
+                        .get(0)
+                        .text(0, 0)
+                        .equals("1");
+    }
 
-/** After a restart, a MySQL channel with GTID_ONLY has no file position until it applies a transaction. Its source may be idle. */
-private static boolean hasNoFilePosition(SqlServerState server) {
- return server.isMysql() && server.channel("Relay_Source_Log_File").equals("INVALID");
-}
+    /** After a restart, a MySQL channel with GTID_ONLY has no file position until it applies a transaction. Its source may be idle. */
+    private static boolean hasNoFilePosition(SqlServerState server) {
+        return server.isMysql() && server.channel("Relay_Source_Log_File").equals("INVALID");
+    }
 
     private boolean hasTransactionsOfPreviousMode(MysqlConnection source) throws MysqlException {
         QueryResult gtids = source.run("SELECT @@global.gtid_mode, @@global.gtid_owned", deadline)
@@ -167,19 +179,25 @@ private static boolean hasNoFilePosition(SqlServerState server) {
         }
         boolean filePosition = ChannelOptions.usesFilePosition(current, options);
         // A replica that has just connected by GTID shows the start of a log, and would apply that log again.
-QueryResult reached = filePosition ? catchUp(server) : null;
+        QueryResult reached = filePosition ? catchUp(server) : null;
         // A change of the host resets the heartbeat period unless it is given.
         options.putIfAbsent("SOURCE_HEARTBEAT_PERIOD", current.getOrDefault("SOURCE_HEARTBEAT_PERIOD", "0"));
         originals.put(SqlOriginals.CLEANUP, String.join(";", server.resumeSql(true)));
         try {
             session.run(server.stopSql(""), deadline);
             if (reached != null) {
- SqlServerState stopped = SqlServerState.read(session, deadline);
- boolean idle = hasNoFilePosition(stopped);
- options.put("SOURCE_LOG_FILE", SqlLiterals.quote(idle ? reached.text(0, 0) : stopped.channel("Relay_Source_Log_File")));
- options.put("SOURCE_LOG_POS", idle ? Long.toString(reached.number(0, "Position", 0)) : stopped.channel("Exec_Source_Log_Pos"));
-}
-session.run(server.changeSourceSql(ChannelOptions.toSql(server, options)), deadline);
+                SqlServerState stopped = SqlServerState.read(session, deadline);
+                boolean idle = hasNoFilePosition(stopped);
+                options.put(
+                        "SOURCE_LOG_FILE",
+                        SqlLiterals.quote(idle ? reached.text(0, 0) : stopped.channel("Relay_Source_Log_File")));
+                options.put(
+                        "SOURCE_LOG_POS",
+                        idle
+                                ? Long.toString(reached.number(0, "Position", 0))
+                                : stopped.channel("Exec_Source_Log_Pos"));
+            }
+            session.run(server.changeSourceSql(ChannelOptions.toSql(server, options)), deadline);
         } finally {
             cleanUp();
         }
