@@ -20,10 +20,6 @@ abstract class SiteLossContract {
     private static final String THIRD_SITE_LOST = "power-off:third-site@0+hold";
     private static final String LINK_CUT = "cut-link:site@0+hold";
 
-    /** Uses up the cluster. */
-    private static final Episode REPLICA_THEN_PRIMARY = new Episode(
-            "power-off:replica1@0+never,power-off:primary@60+never", "m3", "failover .*\\s+predicted: writes resume");
-
     /**
      * @param leader m1 is in the north, m2 in the south and m3 in the west
      * @param expected a regular expression for the episode's report
@@ -51,7 +47,7 @@ abstract class SiteLossContract {
                 new Episode(LINK_CUT, "m3", "without north: continues, acks local"),
                 new Episode(PRIMARY_SITE_LOST, "m2", "without south: fails-over .*, acks none"),
                 new Episode(LINK_CUT, "m3", "without north: fails-over .*, acks local"),
-                REPLICA_THEN_PRIMARY);
+                replicaThenPrimaryLost("replica1"));
     }
 
     @Test
@@ -62,7 +58,8 @@ abstract class SiteLossContract {
                 new Episode(LINK_CUT, "m3", "without south: continues, acks local"),
                 new Episode(PRIMARY_SITE_LOST, "m1", "without north: fails-over .*, acks none"),
                 new Episode(OTHER_SITE_LOST, "m1", "without north: continues, acks none"),
-                new Episode(LINK_CUT, "m2", "without north: continues, acks none"),
+                new Episode(LINK_CUT, "m2", "without south: fails-over .*, acks local"),
+                new Episode(PRIMARY_SITE_LOST, "m3", "without north: fails-over .*, acks none"),
                 new Episode(PRIMARY_SITE_LOST, "m2", "without south: fails-over .*, acks local"));
     }
 
@@ -75,8 +72,9 @@ abstract class SiteLossContract {
                 new Episode(OTHER_SITE_LOST, "m1", "without north: continues, acks local"),
                 new Episode(LINK_CUT, "m2", "without north: continues, acks local"),
                 new Episode(PRIMARY_SITE_LOST, "m2", "without south: fails-over .*, acks local"),
-                new Episode(LINK_CUT, "m2", "without north: fails-over .*, acks local"),
-                REPLICA_THEN_PRIMARY);
+                // The leader either fails over to its own side, or first hands over to m3, which reaches both.
+                new Episode(LINK_CUT, "m2", "without (north: fails-over .*|south: continues), acks local"),
+                replicaThenPrimaryLost("replica2"));
     }
 
     @Test
@@ -86,6 +84,14 @@ abstract class SiteLossContract {
                 new Episode(OTHER_SITE_LOST, "m2", "without south: continues, acks remote"),
                 new Episode(THIRD_SITE_LOST, "m3", "without west: continues, acks remote"),
                 new Episode(PRIMARY_SITE_LOST, "m1", "without north: fails-over .*, acks remote"));
+    }
+
+    /** Uses up the cluster. The replica should be one that acknowledges. */
+    private static Episode replicaThenPrimaryLost(String replica) {
+        return new Episode(
+                "power-off:" + replica + "@0+never,power-off:primary@60+never",
+                "m3",
+                "failover .*\\s+predicted: writes resume");
     }
 
     private void run(String sites, Episode... sequence) throws IOException, InterruptedException {
