@@ -12,7 +12,7 @@ class PreparationRunnerTest {
     @Test
     void roundTripIsKnownOnlyIfAgentAcceptsConnections() throws IOException {
         HostPort agent;
-        try (ServerSocket listener = new ServerSocket(0, 50, InetAddress.getByName("127.0.0.1"))) {
+        try (ServerSocket listener = new ServerSocket(0, 50, InetAddress.getLoopbackAddress())) {
             agent = new HostPort("127.0.0.1", listener.getLocalPort());
             assertThat(PreparationRunner.roundTripMicros(agent)).isPositive();
         }
