@@ -20,6 +20,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.GroupView;
 import org.haarbiter.common.api.PolicyPatch;
+import org.haarbiter.common.api.SwitchView;
 import org.haarbiter.testkit.Jdbc;
 import org.haarbiter.testkit.SqlServer;
 import org.haarbiter.testkit.TestAccount;
@@ -190,6 +191,10 @@ public final class SurviveBench implements Callable<Integer> {
                 "%7d ms  no failover without a fault; outage after the loss of north: %.0f ms%n",
                 delayMillis,
                 loseSite(cluster, primary));
+        cluster.awaitSteady(TIMEOUT);
+        SwitchView failover = cluster.api().switches(TestCluster.GROUP).get(0);
+        System.out.printf(
+                "%12s%s; the failover took %d ms%n", "", failover.origin().cause(), failover.durationMillis());
     }
 
     private String masterOfLeaderSite() {
