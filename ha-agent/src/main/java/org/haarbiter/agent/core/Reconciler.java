@@ -406,15 +406,16 @@ final class Reconciler {
             case KILLED -> new Step.Kill(goal.epoch());
             case REPLICA -> {
                 RoleGoal.Replica replica = (RoleGoal.Replica) goal.target();
-                if (replica.sendsAcks()
+                if ((replica.sendsAcks() || server.sendsAcks())
                         && capabilities.protocol().gtidBased()
                         && ackLease.hasExpired(server, heartbeats.acceptedNanos(), nowNanos)) {
                     yield state.sealedEpoch() == goal.epoch() ? null : new Step.Seal(goal.epoch());
                 }
                 HostPort source = replica.source();
                 boolean reconnect = source.equals(movedSource);
-                Step.Follow follow =
-                        new Step.Follow(goal.epoch(), new FollowRequest(source, replica.sendsAcks(), reconnect));
+                Step.Follow follow = new Step.Follow(
+                        goal.epoch(),
+                        new FollowRequest(source, replica.sendsAcks(), reconnect, replica.primaryPosition() != null));
                 boolean converged = !reconnect
                         && lastFollow instanceof Step.Follow before
                         && before.request().source().equals(source)

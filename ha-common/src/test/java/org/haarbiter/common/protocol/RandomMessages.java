@@ -122,6 +122,7 @@ public final class RandomMessages {
                         random.nextBoolean(),
                         random.nextBoolean(),
                         random.nextBoolean(),
+                        random.nextBoolean(),
                         random.nextBoolean()),
                 random.nextBoolean() ? null : preparation(),
                 random.nextBoolean()

@@ -257,6 +257,7 @@ final class RedisProbe extends RedisServerProbe {
                         false,
                         false,
                         housekeeper.sentinelAttached(),
+                        false,
                         false),
                 !info.loading(),
                 false,

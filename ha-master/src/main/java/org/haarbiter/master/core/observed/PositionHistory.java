@@ -11,6 +11,12 @@ import org.jspecify.annotations.Nullable;
  * but never underestimates it. Confined to one thread.
  */
 public final class PositionHistory {
+    /**
+     * The maximum lag of a replica that counts as caught up. Commits that start to wait for a replica with more lag
+     * would block until it catches up. With infrequent reports, no lag is known to be below the heartbeat timeout.
+     */
+    public static final int MAX_LAG_MILLIS = 2_000;
+
     private static final int MAX_SAMPLES = 128;
 
     /**
@@ -71,6 +77,12 @@ public final class PositionHistory {
             }
         }
         return null;
+    }
+
+    /** True if the position has what the primary had a moment before its report. */
+    public boolean isRecent(Position position, ReceivedReport primary, RuleSettings settings) {
+        long maxLagNanos = Nanos.ofMillis(Math.max(MAX_LAG_MILLIS, settings.heartbeatTimeoutMillis()));
+        return caughtUpNanos(position) > primary.arrivedNanos() - maxLagNanos;
     }
 
     /**

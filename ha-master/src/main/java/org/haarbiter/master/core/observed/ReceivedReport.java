@@ -7,8 +7,6 @@ import java.util.stream.Stream;
 import org.haarbiter.common.model.ClusterNode;
 import org.haarbiter.common.model.DataContents;
 import org.haarbiter.common.model.MemberReport;
-import org.haarbiter.common.model.Problem;
-import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ShardStatus;
 import org.haarbiter.common.model.position.Position;
@@ -331,14 +329,6 @@ public record ReceivedReport(
         return group.protocol().refetchesOwnWritesWithAcks() ? null : missingOwnWrites(source, group);
     }
 
-    /** The problem of a MySQL server that could not send acks, or not wait for them as the primary; null if it has none. */
-    public @Nullable Problem missingSemiSyncPlugin() {
-        return report.problems().stream()
-                .filter(problem -> problem.code() == ProblemCode.SEMI_SYNC_PLUGIN_MISSING)
-                .findFirst()
-                .orElse(null);
-    }
-
     /** True if the member has lost writes of its own, which its engine fetches again only while it sends acks. */
     public boolean needsAcksToRefetch(@Nullable ReceivedReport source, Group group) {
         return group.protocol().refetchesOwnWritesWithAcks() && missingOwnWrites(source, group) != null;
@@ -424,6 +414,12 @@ public record ReceivedReport(
     /** True if the member's agent cannot tell without a {@link CommitBarrier} that its server has everything that it acknowledged. */
     public boolean needsBarrier() {
         return !report.data().historyComplete() || report.data().unconfirmedStart();
+    }
+
+    /** How long this primary has had too few sync replicas, or a commit has waited, in ns. */
+    public long blockedNanos(long nowNanos) {
+        long shortfallNanos = since.acksShortfallNanos() == Long.MAX_VALUE ? 0 : nowNanos - since.acksShortfallNanos();
+        return Math.max(Nanos.ofMillis(Math.max(0, report.waitingMillis())), shortfallNanos);
     }
 
     /** True if the member's receiver and applier are both running. */

@@ -40,12 +40,6 @@ import org.jspecify.annotations.Nullable;
 
 /** Computes the leader's goal for each member, as a function of the log and of the agents' reports. */
 public final class GoalPlanner {
-    /**
-     * The maximum lag of a replica that counts as caught up. Commits that start to wait for a replica with more lag
-     * would block until it catches up. With infrequent reports, no lag is known to be below the heartbeat timeout.
-     */
-    private static final int MAX_LAG_MILLIS = 2_000;
-
     private static final String OUT_OF_SYNC_REASON =
             "it is out of sync until it is verified to have no errant transactions";
 
@@ -218,7 +212,7 @@ public final class GoalPlanner {
         if (catchUp != null && catchUpSource != null) {
             RoleGoal replica = new RoleGoal.Replica(
                     catchUpSource.address(),
-                    mayRefetchOwnWrites(group, lastReport),
+                    member.ackRole() != AckRole.ASYNC && mayRefetchOwnWrites(group, lastReport),
                     catchUp.position(),
                     null,
                     null,
@@ -286,9 +280,8 @@ public final class GoalPlanner {
         if (group.durability() != Durability.LOSSLESS && group.requiredAcks() == 0) {
             return mayRefetchOwnWrites(group, lastReport);
         }
-        // The repointed replica of a switchover will acknowledge the candidate's first commits.
+
         return member.ackRole() == AckRole.SYNC
-                || !source(group, member).name().equals(group.primary())
                 || (member.ackRole() == AckRole.LEAVING && lastReport.needsAcksToRefetch(primary, group));
     }
 
@@ -338,7 +331,7 @@ public final class GoalPlanner {
      * them. A rebuilt server's logs start after the fork, and its agent needs the full position to see that the rebuild is complete.
      */
     private static String rebuildPosition(Group group, ReceivedReport lastReport, ReceivedReport primary) {
-        if (hasNothingToSave(group, lastReport)) {
+        if (hasNothingToSave(group, lastReport, primary)) {
             return primary.received().union(lastReport.received()).toString();
         }
         Position fork = group.reusedBeyond(lastReport.report().member());
@@ -349,15 +342,19 @@ public final class GoalPlanner {
 
     /**
      * True for a new SQL member that is empty, or has an earlier copy with commits that a lossless failover has discarded. Its binary log lacks
-     * those, so it could not export them.
+     * those, so it could not export them. The same holds for a server whose erasure is confirmed, and whose own transactions are purged.
      */
-    private static boolean hasNothingToSave(Group group, ReceivedReport lastReport) {
+    private static boolean hasNothingToSave(Group group, ReceivedReport lastReport, ReceivedReport primary) {
         Member member = group.member(lastReport.report().member());
         Addition addition = member.addition();
         return addition != null
                 && group.protocol().gtidBased()
                 && lastReport.report().protocol() == group.protocol()
                 && (lastReport.report().data().contents() == DataContents.NONE
+                        || (addition.confirmed()
+                                && lastReport
+                                        .purged()
+                                        .covers(lastReport.received().minus(primary.received())))
                         || (!addition.confirmed()
                                 && member.autoRebuild() != null
                                 && group.history()
@@ -471,7 +468,7 @@ public final class GoalPlanner {
             Map<String, ReceivedReport> reports,
             PositionHistory history,
             RuleSettings settings) {
-        if (primary.report().waitingMillis() >= MAX_LAG_MILLIS) {
+        if (primary.report().waitingMillis() >= PositionHistory.MAX_LAG_MILLIS) {
             // The server counts the connection of a lost replica until that times out, so its count would undo the
             // log's decision.
             return group.requiredAcks();
@@ -520,17 +517,11 @@ public final class GoalPlanner {
                             || lastReport.report().sourceLastSeenMillis() < settings.heartbeatTimeoutMillis())
                     && primary.arrivedNanos() - lastReport.arrivedNanos()
                             < Nanos.ofMillis(settings.heartbeatTimeoutMillis())
-                    && isRecent(lastReport.received(), primary, history, settings)) {
+                    && history.isRecent(lastReport.received(), primary, settings)) {
                 count++;
             }
         }
         return count;
-    }
-
-    /** True if the position has what the primary had a moment ago. */
-    static boolean isRecent(Position position, ReceivedReport primary, PositionHistory history, RuleSettings settings) {
-        long maxLagNanos = Nanos.ofMillis(Math.max(MAX_LAG_MILLIS, settings.heartbeatTimeoutMillis()));
-        return history.caughtUpNanos(position) > primary.arrivedNanos() - maxLagNanos;
     }
 
     /**

@@ -76,6 +76,7 @@ public final class ServingSelector {
             return true;
         }
         if (group.isOutOfService(member)
+                || group.member(member).addition() != null
                 || lastReport.hasMovedFrom(group.member(member))
                 || lastReport.report().checks().rejectsReads()) {
             return false;

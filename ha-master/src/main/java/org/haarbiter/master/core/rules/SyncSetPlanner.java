@@ -8,6 +8,7 @@ import java.util.function.Predicate;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.master.core.observed.EligibilityCheck;
 import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.state.AckRole;
 import org.haarbiter.master.core.state.Group;
@@ -44,8 +45,24 @@ public final class SyncSetPlanner {
     public static boolean isSuitable(GroupSnapshot snapshot, Member member) {
         ReceivedReport lastReport = snapshot.reportOf(member.name());
         return member.electable()
+                && member.addition() == null
                 && !snapshot.adopted().isOutOfService(member.name())
                 && (lastReport == null || !lastReport.report().checks().delayed());
+    }
+
+    /** True if commits that began to wait for this replica would not be delayed, and it could take over with them. */
+    static boolean isReady(GroupSnapshot snapshot, Member replica, ReceivedReport primary) {
+        ReceivedReport lastReport = snapshot.runningReport(replica.name());
+        Group group = snapshot.adopted();
+        return lastReport != null
+                && isSuitable(snapshot, replica)
+                && !lastReport.mayBeClone(group)
+                && lastReport.isReplicating()
+                && lastReport.report().hasSource(group.primaryMember().address())
+                && !lastReport.report().checks().semiSyncMissing()
+                && Nanos.ofMillis(lastReport.report().sourceLastSeenMillis())
+                        < snapshot.heartbeatTimeoutNanos(group.primary())
+                && snapshot.positions().isRecent(lastReport.received(), primary, snapshot.settings());
     }
 
     /** True if no member but these two could acknowledge commits. */
@@ -63,8 +80,7 @@ public final class SyncSetPlanner {
         return primary != null
                 && group.syncSet().stream().allMatch(replica -> replica.name().equals(member))
                 && group.replicas().stream()
-                        .anyMatch(replica ->
-                                replica.ackRole() == AckRole.ASYNC && SyncSetRule.isReady(snapshot, replica, primary));
+                        .anyMatch(replica -> replica.ackRole() == AckRole.ASYNC && isReady(snapshot, replica, primary));
     }
 
     /**
@@ -73,6 +89,7 @@ public final class SyncSetPlanner {
      */
     public static @Nullable String onlyOtherSite(Group group, String primarySite) {
         List<String> others = group.members().values().stream()
+                .filter(member -> member.addition() == null)
                 .map(Member::site)
                 .filter(site -> !site.equals(primarySite))
                 .distinct()
@@ -89,7 +106,8 @@ public final class SyncSetPlanner {
     static @Nullable String lostOtherSite(Group group, String primarySite, Predicate<String> isLost) {
         String site = onlyOtherSite(group, primarySite);
         return group.members().values().stream()
-                        .allMatch(member -> !member.site().equals(site) || isLost.test(member.name()))
+                        .allMatch(member ->
+                                !member.site().equals(site) || member.addition() != null || isLost.test(member.name()))
                 ? site
                 : null;
     }
@@ -140,9 +158,7 @@ public final class SyncSetPlanner {
             List<Member> remote = pool.stream()
                     .filter(replica -> !replica.site().equals(candidate.site()))
                     .toList();
-            // A drained primary rejoins within a few heartbeats, except in a pause, and a planned switch is no reason
-            // to weaken the
-            // guarantee.
+            // A planned switch must not weaken the guarantee. The drained primary rejoins soon, except in a pause.
             boolean awaitsOldPrimary = group.phase() instanceof Phase.Draining
                     && snapshot.pause() == null
                     && group.isRemote(candidate)
@@ -164,18 +180,16 @@ public final class SyncSetPlanner {
 
     /** True if the replica may be connected to the candidate with acks before it learns of the selection. Model rule: {@code KEEP_ATTACHED}. */
     private static boolean mayAckAlready(Group group, Member replica, boolean sealed) {
-        if (group.phase() instanceof Phase.Draining draining && replica.name().equals(draining.repointedReplica())) {
-            return true;
-        }
-        if (group.phase() instanceof Phase.Sealing sealing
+        boolean catchingUp = group.phase() instanceof Phase.Sealing sealing
                 && sealing.catchUp() != null
-                && sealing.catchUp().replicas().contains(replica.name())) {
-            return true;
-        }
-        return !sealed && replica.ackRole() != AckRole.ASYNC;
+                && sealing.catchUp().replicas().contains(replica.name());
+        return replica.ackRole() != AckRole.ASYNC && (catchingUp || !sealed);
     }
 
-    /** The role of a member that joins a steady group. It acknowledges at once if it is up to date, or if no other replica could. */
+    /**
+     * The role of a member that joins a steady group. It acknowledges at once if it is up to date, or if no other replica could. Its history
+     * must be complete too: every failover would need its seal, which does not count until then.
+     */
     static AckRole atJoin(GroupSnapshot snapshot, Member member, ReceivedReport lastReport, ReceivedReport primary) {
         Group group = snapshot.adopted();
         if (!appliesTo(group)) {
@@ -186,8 +200,8 @@ public final class SyncSetPlanner {
                         replica -> replica.ackRole() == AckRole.SYNC && snapshot.runningReport(replica.name()) != null);
         boolean wanted = group.isRemote(member) || !prefersRemote(snapshot)
                 ? needed
-                        || GoalPlanner.isRecent(
-                                lastReport.applied(), primary, snapshot.positions(), snapshot.settings())
+                        || (lastReport.data().isComplete()
+                                && snapshot.positions().isRecent(lastReport.applied(), primary, snapshot.settings()))
                 : needed && !hasRunningRemoteMember(snapshot);
         if (wanted && isSuitable(snapshot, member)) {
             return AckRole.SYNC;

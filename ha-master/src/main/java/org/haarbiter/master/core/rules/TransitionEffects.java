@@ -83,7 +83,9 @@ public final class TransitionEffects {
         if (purpose == Purpose.ADOPTION && member.protocol().maxRequiredAcks() > 0) {
             for (ReceivedReport lastReport : reports.values()) {
                 MemberReport other = lastReport.report();
-                if (other.source() == null && other.writable() && !other.site().equals(member.site())) {
+                if (other.source() == null
+                        && member.source() != null
+                        && !other.site().equals(member.site())) {
                     primaryAgent = other.peerLeaseStatus().agent();
                 }
             }
@@ -107,8 +109,14 @@ public final class TransitionEffects {
         Member logged = group == null ? null : group.members().get(member.member());
         Addition addition = logged == null ? null : logged.addition();
         if (addition != null) {
+            ReceivedReport server = reports.get(member.member());
+            ReceivedReport primary = group == null ? null : reports.get(group.primary());
+            boolean gotOwnData = group != null
+                    && server != null
+                    && primary != null
+                    && AdditionRules.hasForeignData(group, server, primary);
             // Only a fenced server is restarted, and none is changed during its copy.
-            return !member.writable() && member.data().validity() == DataValidity.VALID
+            return !gotOwnData && !member.writable() && member.data().validity() == DataValidity.VALID
                     ? goal.withTask(addition.task())
                     : goal;
         }
