@@ -13,6 +13,7 @@ import org.haarbiter.master.core.rules.Verdict.Skip;
 import org.haarbiter.master.core.state.AckRole;
 import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
 import org.haarbiter.master.core.state.PolicyEntries.Degraded;
 import org.haarbiter.master.core.state.PolicyEntries.RequiredAcksChanged;
@@ -90,7 +91,9 @@ final class SemiSyncRules {
         Group group = snapshot.adopted();
         long blockedNanos = primary.blockedNanos(snapshot.nowNanos());
         if (blockedNanos < snapshot.settings().waits().standInDelayNanos()
-                || group.replicas().stream().anyMatch(replica -> SyncSetPlanner.isReady(snapshot, replica, primary))) {
+                || group.replicas().stream()
+                        .anyMatch(replica -> SyncSetPlanner.isReady(snapshot, replica, primary)
+                                || isEnablingAcks(snapshot, replica))) {
             return null;
         }
         return SyncSetPlanner.lostOtherSite(
@@ -98,6 +101,16 @@ final class SemiSyncRules {
                 group.primaryMember().site(),
                 member -> snapshot.isUnreachable(member)
                         || (blockedNanos >= timeoutNanos && IsolationCheck.isCutOff(snapshot, member)));
+    }
+
+    /** True for a local replica that has just been told to acknowledge. It receives nothing while it reconnects for that. */
+    private static boolean isEnablingAcks(GroupSnapshot snapshot, Member replica) {
+        ReceivedReport lastReport = snapshot.runningReport(replica.name());
+        return lastReport != null
+                && replica.ackRole() == AckRole.SYNC
+                && !snapshot.adopted().isRemote(replica)
+                && snapshot.nowNanos() - lastReport.since().ackRoleNanos()
+                        < snapshot.settings().waits().standInDelayNanos();
     }
 
     private static Fire degrade(GroupSnapshot snapshot, String evidence) {
