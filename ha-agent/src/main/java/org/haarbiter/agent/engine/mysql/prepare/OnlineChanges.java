@@ -11,6 +11,7 @@ import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.settings.Credentials;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -106,6 +107,7 @@ final class OnlineChanges {
     private QueryResult catchUp(SqlServerState server) throws EngineException, MysqlException {
         Credentials account = local.settings().replication();
         QueryResult position;
+        String executed;
         try (MysqlConnection source = local.openRemoteSession(server.source(), account, deadline)) {
             while (server.isMysql() && hasTransactionsOfPreviousMode(source)) {
                 pause("the source has finished the transactions of its previous gtid_mode", deadline);
@@ -113,6 +115,7 @@ final class OnlineChanges {
             String version = source.run("SELECT @@version", deadline).get(0).text(0, 0);
             position = source.run(server.dialect().binaryLogStatusSql(version), deadline)
                     .get(0);
+            executed = server.isMysql() ? executedIfIdle(source) : null;
         } catch (IOException | MysqlException e) {
             throw new EngineException(
                     "reading the binary log position of " + server.source() + " as " + account.user() + ": "
@@ -126,18 +129,29 @@ final class OnlineChanges {
         String waitSql = server.translate("SELECT SOURCE_POS_WAIT(") + SqlLiterals.quote(position.text(0, 0)) + ", "
                 + position.number(0, "Position", 0) + ", 1, '') AS EVENTS";
         while (session.run(waitSql, deadline + CLEANUP_TIMEOUT_NANOS).get(0).number(0, "EVENTS", -1) < 0
-                && !hasReachedWithoutFilePosition(position)) {
+                && (executed == null || !hasReachedWithoutFilePosition(executed))) {
             pause("the replica has applied " + target + "; its replication must run without a delay", deadline);
         }
         return position;
     }
 
-    private boolean hasReachedWithoutFilePosition(QueryResult position) throws MysqlException {
+    /** The source's GTIDs; null while it commits, because a transaction is in its binary log before it is in that set. */
+    private @Nullable String executedIfIdle(MysqlConnection source) throws MysqlException {
+        return source.run("SELECT @@global.gtid_owned", deadline)
+                        .get(0)
+                        .text(0, 0)
+                        .isEmpty()
+                ? source.run("SELECT @@global.gtid_executed", deadline)
+                        .get(0)
+                        .text(0, 0)
+                        .replace("\n", "")
+                : null;
+    }
+
+    private boolean hasReachedWithoutFilePosition(String executed) throws MysqlException {
         return hasNoFilePosition(SqlServerState.read(session, deadline))
                 && session.run(
-                                "SELECT GTID_SUBSET("
-                                        + SqlLiterals.quote(position.text(0, "Executed_Gtid_Set")
-                                                .replace("\n", "")) + ", @@global.gtid_executed)",
+                                "SELECT GTID_SUBSET(" + SqlLiterals.quote(executed) + ", @@global.gtid_executed)",
                                 deadline)
                         .get(0)
                         .text(0, 0)
