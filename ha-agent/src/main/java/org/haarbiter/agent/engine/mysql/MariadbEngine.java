@@ -752,8 +752,12 @@ public final class MariadbEngine extends SqlEngine {
             throws EngineException {
         long halfDeadline = System.nanoTime() + (deadline - System.nanoTime()) / 2;
         try {
-            awaitApplied(
-                    positions, target, newSource ? repointStallDetector : null, newSource && mayDiscard, halfDeadline);
+            QueryResult reached =
+                    awaitApplied(positions, target, newSource ? repointStallDetector : null, newSource, halfDeadline);
+            if (!mayDiscard && !hasApplied(reached, target)) {
+                throw new EngineException(
+                        "the applier is rebuilding a table, and is interrupted only once the new source is writable");
+            }
             repointStallDetector = new ApplierStallDetector();
             stuckAt = "";
         } catch (EngineException e) {
@@ -786,11 +790,7 @@ public final class MariadbEngine extends SqlEngine {
         boolean polled = false;
         boolean delayRemoved = false;
         while (true) {
-            // The server's own earlier writes are only in the binary log state, which MASTER_GTID_WAIT ignores.
-            if (preparer()
-                    .unloggedGtids()
-                    .position(positions.text(0, 0), positions.text(0, 1))
-                    .covers(parse(target))) {
+            if (hasApplied(positions, target)) {
                 if (delayRemoved) {
                     MariadbDelay.switchToGtid(commands, deadline);
                 }
@@ -835,6 +835,14 @@ public final class MariadbEngine extends SqlEngine {
                             deadline + WAIT_STEP_MILLIS * 1_000_000)
                     .get(1);
         }
+    }
+
+    /** The server's own earlier writes are only in the binary log state, which MASTER_GTID_WAIT ignores. */
+    private boolean hasApplied(QueryResult positions, String target) throws EngineException {
+        return preparer()
+                .unloggedGtids()
+                .position(positions.text(0, 0), positions.text(0, 1))
+                .covers(parse(target));
     }
 
     private static void requireAtMostOne(int requiredAcks) throws EngineException {

@@ -291,7 +291,10 @@ public final class GoalPlanner {
         ReceivedReport primary = reports.get(group.primary());
         if (!(goal.target() instanceof RoleGoal.Replica replica)
                 || primary == null
-                || primary.report().writableEpoch() != group.epoch()) {
+                || primary.report().writableEpoch() != group.epoch()
+                // A switchover's candidate may lack that position.
+                || (group.phase() instanceof Phase.Preparing preparing
+                        && member.report().member().equals(preparing.repointedReplica()))) {
             return goal;
         }
         String position = knownPosition(group, primary);

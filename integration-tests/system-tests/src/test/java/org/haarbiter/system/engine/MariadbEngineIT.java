@@ -679,6 +679,11 @@ class MariadbEngineIT extends SqlContract {
         old.server.kill9();
         busy.engine.seal(EngineNode.TIMEOUT);
         primary.engine.seal(EngineNode.TIMEOUT);
+        // Until the candidate is writable, this relay log may be the only other copy.
+        FollowRequest early = new FollowRequest(primary.server.address(), true, false, false);
+        assertThatThrownBy(() -> busy.engine.follow(early, EngineNode.TIMEOUT))
+                .hasMessageContaining("only once the new source is writable");
+        assertThat(query(busy, alterSql)).isEqualTo(firstRun);
         primary.engine.promote(new PromoteRequest(2, busy.probe().received(), 1), () -> true, EngineNode.TIMEOUT);
         primary.engine.finishPromotion(EngineNode.TIMEOUT);
         long start = System.nanoTime();
