@@ -88,7 +88,10 @@ public final class AdditionRules {
             // An adoption makes every reporting server a member. Data without any GTID would be erased without an
             // export.
             return group.protocol().gtidBased()
-                    && member.status() == MembershipStatus.OUT_OF_SYNC
+                    && !group.history()
+                            .writerHistory()
+                            .divergenceOf(member.name())
+                            .proved()
                     && server.received().isEmpty()
                     && !primary.received().isEmpty();
         }

@@ -191,10 +191,12 @@ final class FullRestartRecovery {
     /** A member, in sync or not, that may have data, or a removed member that may; null if there is none. */
     private static @Nullable String memberThatMayHaveData(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
-        for (String member : group.establishedMembers()) {
-            ReceivedReport lastReport = snapshot.sealedReport(member);
-            if (lastReport == null || !lastReport.report().data().empty()) {
-                return member;
+        for (Member member : group.members().values()) {
+            ReceivedReport lastReport = snapshot.sealedReport(member.name());
+            boolean awaitsCopy = member.addition() != null && member.donor() == null;
+            if (!awaitsCopy
+                    && (lastReport == null || !lastReport.report().data().empty())) {
+                return member.name();
             }
         }
         for (String removed : group.history().membership().removed()) {

@@ -57,6 +57,7 @@ public final class DatabaseScanner {
      */
     public void update(String instance, boolean standalone, long nowNanos) {
         if (!isLocated(instance)) {
+            contents = DataContents.SOME;
             return;
         }
         if (contents == DataContents.NONE
