@@ -216,7 +216,9 @@ final class LyingAgentSimulation {
         SimMaster leader = world.leader();
         require(
                 leader == null
-                        || ACCOMPLICES.stream().noneMatch(name -> leader.arbiter().reportsOf(group.name).containsKey(name)),
+                        || ACCOMPLICES.stream()
+                                .noneMatch(name ->
+                                        leader.arbiter().reportsOf(group.name).containsKey(name)),
                 "the rules see the report of a name that no admin has accepted");
         return false;
     }

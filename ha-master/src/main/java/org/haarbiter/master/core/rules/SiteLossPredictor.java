@@ -208,15 +208,12 @@ public final class SiteLossPredictor {
         if (stopped != null) {
             return stopped;
         }
-        // Without its primary a replica is not expected to replicate, but one that fails to do so now could not catch
-        // up.
+        // A replica that does not replicate now could not catch up.
         List<ReceivedReport> eligible = readiness.candidates().stream()
                 .filter(Readiness.of(now).candidates()::contains)
                 .map(this::reportOf)
                 .toList();
-        return eligible.isEmpty()
-                ? stops("No eligible replica outside the site is replicating.", new Remedy("Repair one.", ""))
-                : withFailoverTo(rank(eligible));
+        return eligible.isEmpty() ? stopsWithoutCandidate() : withFailoverTo(rank(eligible));
     }
 
     /** Null if a failover would start and select a candidate. */
@@ -335,7 +332,7 @@ public final class SiteLossPredictor {
                 && reportOf(replica.name()).isReplicating()
                 && EligibilityCheck.promotionBlocker(now, replica) == null);
         return candidates.isEmpty()
-                ? stops("No eligible replica outside the site is replicating.", new Remedy("Repair one.", ""))
+                ? stopsWithoutCandidate()
                 : new SiteLossForecast(
                         Outcome.FAILS_OVER,
                         Acks.NONE,
@@ -394,6 +391,10 @@ public final class SiteLossPredictor {
 
     private SiteLossForecast stops(String reason, Remedy remedy) {
         return new SiteLossForecast(Outcome.STOPS, null, List.of(), null, lossWithoutReturn(), reason, remedy);
+    }
+
+    private SiteLossForecast stopsWithoutCandidate() {
+        return stops("No eligible replica outside the site is replicating.", new Remedy("Repair one.", ""));
     }
 
     /** What is only in the site, and so is lost if the site is. */

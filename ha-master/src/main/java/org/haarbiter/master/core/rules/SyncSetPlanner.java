@@ -198,7 +198,8 @@ public final class SyncSetPlanner {
         boolean needed = group.syncSet().stream()
                 .noneMatch(
                         replica -> replica.ackRole() == AckRole.SYNC && snapshot.runningReport(replica.name()) != null);
-        boolean wanted = (group.isRemote(member) || !prefersRemote(snapshot)) ? needed
+        boolean wanted = (group.isRemote(member) || !prefersRemote(snapshot))
+                ? needed
                         || (lastReport.data().isComplete()
                                 && snapshot.positions().isRecent(lastReport.applied(), primary, snapshot.settings()))
                 : needed && !hasRunningRemoteMember(snapshot);

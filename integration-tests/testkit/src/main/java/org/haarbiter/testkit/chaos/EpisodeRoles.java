@@ -54,7 +54,9 @@ record EpisodeRoles(List<String> members, List<String> masters, List<Site> sites
     }
 
     Site site(ScheduledFault.Target target) {
-        return sites.get(List.of(ScheduledFault.Target.SITE, ScheduledFault.Target.OTHER_SITE, ScheduledFault.Target.THIRD_SITE).indexOf(target));
+        return sites.get(
+                List.of(ScheduledFault.Target.SITE, ScheduledFault.Target.OTHER_SITE, ScheduledFault.Target.THIRD_SITE)
+                        .indexOf(target));
     }
 
     /** The site that a fault takes from a group whose primary is then this member. A cut link takes the side that the group has given up. */
