@@ -408,6 +408,7 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
 
     @Override
     public final void follow(FollowRequest request, Duration timeout) throws EngineException {
+        observer.onAcksRequested(request.sendsAcks());
         recordOriginals();
         long deadline = System.nanoTime() + timeout.toNanos();
         removeExternalChannel(deadline);

@@ -80,6 +80,8 @@ final class SqlObserver implements AutoCloseable {
     /** The newest replication state, which commands use too; null until this process has reported one. */
     private volatile @Nullable ReplicaStatus lastStatus;
 
+    private volatile boolean acksRequested;
+
     // Confined to the probe thread.
     private String attachedInstance = "";
     private boolean wasWritable;
@@ -118,6 +120,14 @@ final class SqlObserver implements AutoCloseable {
         this.canary =
                 new DiskCanary(settings.dataDirectory(), settings.timeouts().diskTimeoutMillis(), local::isAdopted);
         canary.start();
+    }
+
+    /**
+     * Records whether the server is told to send acks. A setting that differs from the running receiver's is then observed as the opposite, so that
+     * the agent corrects it.
+     */
+    void onAcksRequested(boolean sendsAcks) {
+        acksRequested = sendsAcks;
     }
 
     /** See {@link org.haarbiter.agent.engine.Engine#measureUsage}. The connections are those of the last probe. */
@@ -338,7 +348,7 @@ final class SqlObserver implements AutoCloseable {
                         probe.waitingCommits(),
                         queries.cancelledUpTo(),
                         status == null ? ReplicaConnections.UNKNOWN : replicaReader.last()),
-                status != null && status.maySendAcks(),
+                status != null && (acksRequested ? status.semiSync().replicaEnabled() : status.maySendAcks()),
                 problems,
                 new ObservedData(
                         DataValidity.VALID,
