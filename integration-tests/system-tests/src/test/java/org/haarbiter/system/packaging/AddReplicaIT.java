@@ -90,6 +90,8 @@ class AddReplicaIT {
                 hosts.addFourthHost();
                 startServers();
                 joinGroup();
+                TutorialHosts.ALL.forEach(
+                        n -> hosts.await(MASTER, "hactl group show " + group + " | grep 'db-" + n + " .*running'"));
                 Process writer = hosts.startClient(client, writes, workDir.resolve("client.log"));
                 try {
                     hactl("adopt " + group + " --yes");
@@ -182,7 +184,8 @@ class AddReplicaIT {
         }
 
         private void releaseAndLeave() throws Exception {
-            assertThat(hosts.host(NEW).run("ha-agent leave").combined()).contains("is adopted");
+            // The agent of a former primary disconnects all clients for a while, including this command.
+            hosts.await(NEW, "ha-agent leave 2>&1 | grep 'is adopted'");
             hosts.await(MASTER, "hactl release " + group + " --dry-run");
             hactl("release " + group + " --yes");
             boolean newIsPrimary =
