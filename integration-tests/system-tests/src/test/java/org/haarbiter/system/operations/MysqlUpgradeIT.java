@@ -39,7 +39,7 @@ class MysqlUpgradeIT {
                 TestClusterSpec.LONG_LEASE_PROFILE,
                 "lossless",
                 "drain-timeout-millis: 30000\n");
-        try (TestCluster cluster = TestCluster.open(spec, server -> {
+        try (TestCluster cluster = TestCluster.open(spec.inOneSite(), server -> {
             MysqlServer mysql = new MysqlServer(server, oldest);
             return server.serverId() == 2 ? mysql : mysql.withLegacyPlugins();
         })) {
