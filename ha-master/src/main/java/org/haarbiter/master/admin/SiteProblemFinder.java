@@ -10,7 +10,6 @@ import org.haarbiter.master.core.rules.Readiness;
 import org.haarbiter.master.core.rules.Remedy;
 import org.haarbiter.master.core.rules.SiteLossForecast;
 import org.haarbiter.master.core.rules.SyncSetPlanner;
-import org.haarbiter.master.core.state.AckRole;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.Phase;
@@ -60,8 +59,8 @@ final class SiteProblemFinder {
                 || group.members().values().stream().noneMatch(group::isRemote)) {
             return null;
         }
-        List<String> local = group.replicas().stream()
-                .filter(replica -> replica.ackRole() == AckRole.SYNC && !group.isRemote(replica))
+        List<String> local = group.syncReplicas().stream()
+                .filter(replica -> !group.isRemote(replica))
                 .map(Member::name)
                 .toList();
         if (group.commitsWait() && local.isEmpty()) {

@@ -197,17 +197,11 @@ public record GroupSnapshot(
             policy = registered.policy();
             namesRebuild = registered.namesRebuild();
         }
-        boolean mustSurviveSite = switch (policy.survive()) {
-            case SITE -> true;
-            case HOST -> false;
-            case AUTO ->
-                reports.values().stream()
-                                .map(member -> member.report().site())
-                                .distinct()
-                                .count()
-                        > 1;
-        };
-        return kind.gtidBased() && mustSurviveSite && !namesRebuild
+        long sites = reports.values().stream()
+                .map(member -> member.report().site())
+                .distinct()
+                .count();
+        return kind.gtidBased() && policy.survive().coversSite(sites > 1) && !namesRebuild
                 ? policy.withRebuild(RebuildPolicy.AUTOMATIC)
                 : policy;
     }

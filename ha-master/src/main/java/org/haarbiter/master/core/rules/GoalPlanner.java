@@ -508,11 +508,10 @@ public final class GoalPlanner {
             PositionHistory history,
             RuleSettings settings) {
         int count = 0;
-        for (Member replica : group.replicas()) {
+        for (Member replica : group.syncReplicas()) {
             ReceivedReport lastReport = reports.get(replica.name());
             if (lastReport != null
                     && !replica.name().equals(excluded)
-                    && replica.ackRole() == AckRole.SYNC
                     && lastReport.report().state() == ServerState.RUNNING
                     && lastReport.report().receiving()
                     // A replica that is cut off lacks nothing while commits wait for it.

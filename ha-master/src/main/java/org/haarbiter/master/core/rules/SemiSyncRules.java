@@ -152,11 +152,7 @@ final class SemiSyncRules {
                         snapshot,
                         desired,
                         group.durability() == Durability.LOSSLESS
-                                ? "the group has "
-                                        + group.replicas().stream()
-                                                .filter(replica -> replica.ackRole() == AckRole.SYNC)
-                                                .count()
-                                        + " sync replicas"
+                                ? "the group has " + group.syncReplicas().size() + " sync replicas"
                                 : "the group is " + group.policy().describe(group.protocol()))
                 : new Skip("the required acks do not exceed the desired acks");
     }

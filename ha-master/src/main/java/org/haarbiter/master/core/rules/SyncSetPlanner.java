@@ -195,9 +195,8 @@ public final class SyncSetPlanner {
         if (!appliesTo(group)) {
             return AckRole.SYNC;
         }
-        boolean needed = group.syncSet().stream()
-                .noneMatch(
-                        replica -> replica.ackRole() == AckRole.SYNC && snapshot.runningReport(replica.name()) != null);
+        boolean needed =
+                group.syncReplicas().stream().noneMatch(replica -> snapshot.runningReport(replica.name()) != null);
         boolean wanted = (group.isRemote(member) || !prefersRemote(snapshot))
                 ? needed
                         || (lastReport.data().isComplete()

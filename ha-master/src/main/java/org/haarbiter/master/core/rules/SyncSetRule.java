@@ -124,8 +124,9 @@ final class SyncSetRule {
             return null;
         }
         boolean preferredWorks = working.stream().anyMatch(this::isPreferred);
-        List<Member> local =
-                syncReplicas().stream().filter(replica -> !isPreferred(replica)).toList();
+        List<Member> local = group.syncReplicas().stream()
+                .filter(replica -> !isPreferred(replica))
+                .toList();
         if (preferredWorks && !local.isEmpty()) {
             return change(
                     local,
@@ -133,7 +134,7 @@ final class SyncSetRule {
                     "replicas outside site " + group.primaryMember().site()
                             + " acknowledge, so commits stop relying on " + names(local));
         }
-        for (Member replica : working.isEmpty() ? List.<Member>of() : syncReplicas()) {
+        for (Member replica : working.isEmpty() ? List.<Member>of() : group.syncReplicas()) {
             String fault = fault(replica);
             if (fault != null) {
                 return change(
@@ -192,14 +193,8 @@ final class SyncSetRule {
         return group.stamp().equals(replica.report().agentStatus().stamp().withSignature(""));
     }
 
-    private List<Member> syncReplicas() {
-        return group.replicas().stream()
-                .filter(replica -> replica.ackRole() == AckRole.SYNC)
-                .toList();
-    }
-
     private List<Member> workingSyncReplicas() {
-        return syncReplicas().stream()
+        return group.syncReplicas().stream()
                 .filter(replica -> {
                     ReceivedReport lastReport = snapshot.reportOf(replica.name());
                     return isReady(replica)
@@ -224,7 +219,7 @@ final class SyncSetRule {
 
     /** True while local replicas stand in for the remote ones. */
     private boolean usesLocalAcks() {
-        return syncReplicas().stream().anyMatch(replica -> !isPreferred(replica))
+        return group.syncReplicas().stream().anyMatch(replica -> !isPreferred(replica))
                 && workingSyncReplicas().stream().noneMatch(this::isPreferred);
     }
 

@@ -246,6 +246,13 @@ public record Group(
         return counted;
     }
 
+    /** The members of the {@link #syncSet} that are meant to acknowledge commits: all but those that are leaving it. */
+    public List<Member> syncReplicas() {
+        List<Member> acknowledging = replicas();
+        acknowledging.removeIf(replica -> replica.ackRole() != AckRole.SYNC);
+        return acknowledging;
+    }
+
     /** True if the member is in the {@link #syncSet}. */
     public boolean isInSyncSet(String member) {
         Member known = members.get(member);
@@ -257,11 +264,7 @@ public record Group(
 
     /** True if the group must survive the loss of any one site. */
     public boolean mustSurviveSite() {
-        return switch (policy.survive()) {
-            case SITE -> true;
-            case HOST -> false;
-            case AUTO -> members.values().stream().anyMatch(this::isRemote);
-        };
+        return policy.survive().coversSite(members.values().stream().anyMatch(this::isRemote));
     }
 
     /** True if the member is outside the primary's site. */
@@ -365,18 +368,10 @@ public record Group(
         if (durability() != Durability.LOSSLESS) {
             return 0;
         }
-        int local = 0;
-        int remote = 0;
-        for (Member replica : replicas()) {
-            if (replica.ackRole() == AckRole.SYNC && isRemote(replica)) {
-                remote++;
-            } else if (replica.ackRole() == AckRole.SYNC) {
-                local++;
-            }
-        }
+        List<Member> acknowledging = syncReplicas();
+        int remote = (int) acknowledging.stream().filter(this::isRemote).count();
         // Local replicas that stand in for remote ones are no reason to require more.
-        int counted = remote > 0 && mustSurviveSite() ? remote : local + remote;
-        return acksFor(protocol, counted);
+        return acksFor(protocol, remote > 0 && mustSurviveSite() ? remote : acknowledging.size());
     }
 
     /** The {@link #desiredAcks} of a lossless group with this many sync replicas. */

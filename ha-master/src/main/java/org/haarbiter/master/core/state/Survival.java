@@ -7,5 +7,10 @@ public enum Survival {
     /** Any one host. Every useful replica acknowledges commits, so a commit waits only for the nearest. */
     HOST,
     /** Any one site. Only replicas outside the primary's site acknowledge commits, as long as one of them works. */
-    SITE
+    SITE;
+
+    /** True if a group with this policy must survive the loss of a site. */
+    public boolean coversSite(boolean inSeveralSites) {
+        return this == SITE || (this == AUTO && inSeveralSites);
+    }
 }
