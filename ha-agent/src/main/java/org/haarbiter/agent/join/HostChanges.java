@@ -127,12 +127,12 @@ final class HostChanges {
     }
 
     /**
-     * As {@link #run}, as another user and for a limited time. That user can take the process over, so it gets neither root's terminal nor
+     * As {@link #run}, as another user and for at most 5 s. That user can take the process over, so it gets neither root's terminal nor
      * its variables and working directory.
      */
     static String runAs(String user, String... command) throws IOException, JoinException {
         String prefix = "setsid --wait env -i --chdir=/ PATH=/usr/sbin:/usr/bin:/sbin:/bin runuser -u";
-        return run(Stream.of(prefix.split(" ", -1), new String[] {user, "--", "timeout", "10"}, command)
+        return run(Stream.of(prefix.split(" ", -1), new String[] {user, "--", "timeout", "5"}, command)
                 .flatMap(Stream::of)
                 .toArray(String[]::new));
     }
