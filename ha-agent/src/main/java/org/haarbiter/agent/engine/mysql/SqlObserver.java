@@ -123,8 +123,8 @@ final class SqlObserver implements AutoCloseable {
     }
 
     /**
-     * Records whether the server is told to send acks. A setting that differs from the running receiver's is then observed as the opposite, so that
-     * the agent corrects it.
+     * Records whether the server is told to send acks. While it is, only the setting is observed, because a receiver also shows no acks while
+     * it connects. Otherwise both are observed, so that acks never count as off too early.
      */
     void onAcksRequested(boolean sendsAcks) {
         acksRequested = sendsAcks;
