@@ -88,7 +88,8 @@ public record ReceivedReport(
      * @throws IllegalArgumentException if their positions are of different kinds
      */
     public Position errantRelativeTo(ReceivedReport primary) {
-        Position extra = received.minus(primary.received);
+        // A rebuilt member has its donor's transactions, whose commits may be waiting for this member's ack.
+        Position extra = received.minus(primary.logged());
         return extra.isEmpty() ? applied.conflictsWith(primary.applied) : extra;
     }
 

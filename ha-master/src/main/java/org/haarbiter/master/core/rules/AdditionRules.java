@@ -9,6 +9,7 @@ import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.state.Addition;
 import org.haarbiter.master.core.state.AutoRebuild;
+import org.haarbiter.master.core.state.Fork;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.MemberEntries.MemberAdded;
@@ -85,13 +86,10 @@ public final class AdditionRules {
             return false;
         }
         if (member != null && addition == null) {
-            // An adoption makes every reporting server a member. Data without any GTID would be erased without an
-            // export.
+            // Data without any GTID would be erased without an export.
             return group.protocol().gtidBased()
-                    && !group.history()
-                            .writerHistory()
-                            .divergenceOf(member.name())
-                            .proved()
+                    && member.status() == MembershipStatus.OUT_OF_SYNC
+                    && !wasPrimaryBeforeFirstGtid(group, member)
                     && server.received().isEmpty()
                     && !primary.received().isEmpty();
         }
@@ -102,6 +100,12 @@ public final class AdditionRules {
         return (member != null && member.autoRebuild() == null)
                 || (!primary.received().isEmpty()
                         && server.received().intersect(primary.received()).isEmpty());
+    }
+
+    /** True for an old primary that was replaced while the group had data, but no transaction with a GTID yet. */
+    private static boolean wasPrimaryBeforeFirstGtid(Group group, Member member) {
+        Fork fork = group.history().writerHistory().divergenceOf(member.name()).fork();
+        return fork != null && fork.position().isEmpty() && fork.writers().contains(member.serverId());
     }
 
     /** True if the member is new, and must be copied before it joins. */

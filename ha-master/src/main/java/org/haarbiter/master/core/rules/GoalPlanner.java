@@ -340,7 +340,7 @@ public final class GoalPlanner {
         Position fork = group.reusedBeyond(lastReport.report().member());
         return fork != null && lastReport.report().protocol() == group.protocol() && fork.covers(lastReport.purged())
                 ? fork.intersect(primary.received()).toString()
-                : primary.report().received();
+                : primary.logged().toString();
     }
 
     /**

@@ -149,17 +149,17 @@ final class MembershipRules {
                 continue;
             }
             String cause = group.rebuildRequiredMessage(name, blocker);
-            boolean unattached = primary.report().syncReplicas() <= 0;
-            // If it is the only replica, only the primary has all transactions either way.
-            if ((unattached && group.replicas().size() == 1) || othersCover(snapshot, name, lastReport)) {
+            boolean alone = primary.report().syncReplicas() <= 0 && !hasReplacement(snapshot, name, primary);
+            // Without a sync set, no proof relies on the writes that this replica has acknowledged.
+            if (othersCover(snapshot, name, lastReport) || (alone && !SyncSetPlanner.appliesTo(group))) {
                 return new Fire(
                         new MemberOutOfSync(group.name(), group.epoch(), name, cause, snapshot.timestampMillis()),
                         cause);
             }
-            // No other replica will ever take its place in the sync set. Model rule: REMOVAL_LOGS_POSITION.
+            // Only the primary may have those writes now. Model rule: REMOVAL_LOGS_POSITION.
             Position barrier =
                     snapshot.barrierSince(primary.since().syncReplicasNanos()).position();
-            if (unattached && barrier != null && SyncSetPlanner.hasNoThirdMember(snapshot, group.primary(), name)) {
+            if (alone && barrier != null) {
                 return new Fire(
                         new MemberOutOfSync(
                                 group.name(),
@@ -172,6 +172,14 @@ final class MembershipRules {
             }
         }
         return null;
+    }
+
+    /** True if another replica may soon have what this one has acknowledged, and acknowledge in its place. */
+    private static boolean hasReplacement(GroupSnapshot snapshot, String name, ReceivedReport primary) {
+        Group group = snapshot.adopted();
+        return group.replicas().stream()
+                .anyMatch(other -> !other.name().equals(name)
+                        && (!SyncSetPlanner.appliesTo(group) || SyncSetPlanner.isReady(snapshot, other, primary)));
     }
 
     /** True if a replica that has acknowledged nothing since this time may stop counting. */
