@@ -13,6 +13,8 @@ tls:
   ca: /run/credentials/ca.crt
   revoked-serials-file: /run/credentials/revoked-serials
 access: {tokens-file: /run/credentials/tokens, anonymous-metrics: true}
+# The agent's image lacks the tools that export a diverged member's transactions.
+rebuild: {policy: manual}
 console:
   address: https://localhost:${env:CONSOLE_PORT}
   links: {Grafana: "http://localhost:${env:GRAFANA_PORT}/d/ha-arbiter?var-group={group}"}

@@ -19,6 +19,8 @@ data:
       ca: /run/credentials/ca.crt
       revoked-serials-file: /etc/ha-arbiter/revoked-serials
     access: {tokens-file: /run/credentials/tokens}
+    # The agent's image lacks the tools that export a diverged member's transactions.
+    rebuild: {policy: manual}
 ---
 apiVersion: v1
 kind: Service
