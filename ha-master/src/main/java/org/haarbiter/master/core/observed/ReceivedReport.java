@@ -385,7 +385,7 @@ public record ReceivedReport(
                 && report.data().contents() == DataContents.NONE
                 && report.source() == null
                 && received.isEmpty()
-                && !group.minPosition().isEmpty();
+                && (!group.minPosition().isEmpty() || data.lostAppliedTransactions());
     }
 
     /** True if the member was fenced or drained at this epoch, and is not writable. */

@@ -9,7 +9,6 @@ import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.state.Addition;
 import org.haarbiter.master.core.state.AutoRebuild;
-import org.haarbiter.master.core.state.Fork;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.MemberEntries.MemberAdded;
@@ -86,12 +85,10 @@ public final class AdditionRules {
             return false;
         }
         if (member != null && addition == null) {
-            // Data without any GTID would be erased without an export.
-            return group.protocol().gtidBased()
-                    && member.status() == MembershipStatus.OUT_OF_SYNC
-                    && !wasPrimaryBeforeFirstGtid(group, member)
-                    && server.received().isEmpty()
-                    && !primary.received().isEmpty();
+            // An adoption makes every reporting server a member. Any other one may have been restored to the group's
+            // first data.
+            return !group.history().writerHistory().divergenceOf(member.name()).proved()
+                    && hasDataWithoutGtids(server, primary);
         }
         if (!group.protocol().gtidBased()) {
             return member != null || server.received().transactions() <= 1;
@@ -102,10 +99,14 @@ public final class AdditionRules {
                         && server.received().intersect(primary.received()).isEmpty());
     }
 
-    /** True for an old primary that was replaced while the group had data, but no transaction with a GTID yet. */
-    private static boolean wasPrimaryBeforeFirstGtid(Group group, Member member) {
-        Fork fork = group.history().writerHistory().divergenceOf(member.name()).fork();
-        return fork != null && fork.position().isEmpty() && fork.writers().contains(member.serverId());
+    /** True if a SQL server has data but, unlike the primary, no GTID. A rebuild would export nothing of it. */
+    static boolean hasDataWithoutGtids(ReceivedReport server, ReceivedReport primary) {
+        MemberReport report = server.report();
+        return report.protocol().gtidBased()
+                && report.data().contents() == DataContents.SOME
+                && report.source() == null
+                && server.received().isEmpty()
+                && !primary.received().isEmpty();
     }
 
     /** True if the member is new, and must be copied before it joins. */

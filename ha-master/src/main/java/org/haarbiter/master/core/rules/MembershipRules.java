@@ -149,29 +149,51 @@ final class MembershipRules {
                 continue;
             }
             String cause = group.rebuildRequiredMessage(name, blocker);
-            boolean alone = primary.report().syncReplicas() <= 0 && !hasReplacement(snapshot, name, primary);
-            // Without a sync set, no proof relies on the writes that this replica has acknowledged.
-            if (othersCover(snapshot, name, lastReport) || (alone && !SyncSetPlanner.appliesTo(group))) {
-                return new Fire(
-                        new MemberOutOfSync(group.name(), group.epoch(), name, cause, snapshot.timestampMillis()),
-                        cause);
-            }
-            // Only the primary may have those writes now. Model rule: REMOVAL_LOGS_POSITION.
-            Position barrier =
-                    snapshot.barrierSince(primary.since().syncReplicasNanos()).position();
-            if (alone && barrier != null) {
+            String position = positionToLeave(snapshot, lastReport);
+            if (position != null) {
                 return new Fire(
                         new MemberOutOfSync(
-                                group.name(),
-                                group.epoch(),
-                                name,
-                                barrier.toString(),
-                                cause,
-                                snapshot.timestampMillis()),
+                                group.name(), group.epoch(), name, position, cause, snapshot.timestampMillis()),
                         cause);
             }
         }
         return null;
+    }
+
+    /**
+     * The minimum position with which a running replica whose position is final may be marked out of sync: empty if none is needed, and null if
+     * the replica must still count. The last one may leave although only the primary has its writes, because it could not be rebuilt otherwise.
+     * Model rule: {@code REMOVAL_LOGS_POSITION}.
+     */
+    private static @Nullable String positionToLeave(GroupSnapshot snapshot, ReceivedReport lastReport) {
+        Group group = snapshot.adopted();
+        String name = lastReport.report().member();
+        if (othersCover(snapshot, name, lastReport)) {
+            return "";
+        }
+        ReceivedReport primary = snapshot.healthyPrimary();
+        if (primary == null
+                || !snapshot.reportedInCurrentTerm(primary)
+                || primary.report().syncReplicas() > 0
+                || hasReplacement(snapshot, name, primary)) {
+            return null;
+        }
+        if (!SyncSetPlanner.appliesTo(group) || !group.isInSyncSet(name)) {
+            return "";
+        }
+        if (lastReport.data().startVerified()
+                && lastReport.data().missedMark() == null
+                && !lastReport.mayBeClone(group)) {
+            return group.committedPart(lastReport.received()).toString();
+        }
+        // The barrier has waiting commits, which MariaDB's crash recovery removes. It is needed only if another member
+        // could be promoted.
+        if (group.members().size() == 2) {
+            return "";
+        }
+        Position position =
+                snapshot.barrierSince(primary.since().syncReplicasNanos()).position();
+        return position == null ? null : position.toString();
     }
 
     /** True if another replica may soon have what this one has acknowledged, and acknowledge in its place. */
@@ -283,11 +305,17 @@ final class MembershipRules {
                     || lastReport.report().receiving()) {
                 continue;
             }
-            if (othersCover(snapshot, name, lastReport)) {
+            String position = positionToLeave(snapshot, lastReport);
+            if (position != null) {
                 return new Fire(
                         new MemberOutOfSync(
-                                group.name(), group.epoch(), name, "it is out of service", snapshot.timestampMillis()),
-                        name + " is out of service and sealed, and the other replicas have all transactions");
+                                group.name(),
+                                group.epoch(),
+                                name,
+                                position,
+                                "it is out of service",
+                                snapshot.timestampMillis()),
+                        name + " is out of service and sealed, and no failover needs it");
             }
         }
         return null;

@@ -168,7 +168,10 @@ public final class RebuildRules {
             // that.
             return null;
         }
-        if (AdditionRules.hasForeignData(group, lastReport, primary)) {
+        if (AdditionRules.hasForeignData(group, lastReport, primary)
+                || (member.addition() == null
+                        && lastReport.data().isValid()
+                        && AdditionRules.hasDataWithoutGtids(lastReport, primary))) {
             return "it has data of its own";
         }
         if (AdditionRules.needsCopy(member, lastReport, primary)) {
