@@ -178,21 +178,19 @@ final class MembershipRules {
                 || hasReplacement(snapshot, name, primary)) {
             return null;
         }
-        if (!SyncSetPlanner.appliesTo(group) || !group.isInSyncSet(name)) {
+        if (!SyncSetPlanner.appliesTo(group) || group.syncSet().isEmpty()) {
             return "";
         }
-        if (lastReport.data().startVerified()
-                && lastReport.data().missedMark() == null
-                && !lastReport.mayBeClone(group)) {
-            return group.committedPart(lastReport.received()).toString();
+        if (!group.isInSyncSet(name)) {
+            // It may be ahead of the sync set, and LosslessProof waits for such an out-of-sync member.
+            return null;
         }
-        // The barrier has waiting commits, which MariaDB's crash recovery removes. It is needed only if another member
-        // could be promoted.
-        if (group.members().size() == 2) {
-            return "";
-        }
+        // The barrier is the last resort: it has waiting commits, which MariaDB's crash recovery removes.
         Position position =
-                snapshot.barrierSince(primary.since().syncReplicasNanos()).position();
+                lastReport.data().startVerified() && lastReport.data().isComplete() && !lastReport.mayBeClone(group)
+                        ? group.committedPart(lastReport.received())
+                        : snapshot.barrierSince(primary.since().syncReplicasNanos())
+                                .position();
         return position == null ? null : position.toString();
     }
 
