@@ -36,6 +36,7 @@ import org.haarbiter.agent.engine.mysql.MariadbEngine;
 import org.haarbiter.agent.engine.mysql.MysqlEngine;
 import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
 import org.haarbiter.agent.engine.mysql.client.ReplicationTls;
+import org.haarbiter.agent.engine.mysql.client.SqlAccounts;
 import org.haarbiter.common.model.ConfigSnapshot;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
@@ -469,6 +470,39 @@ class MariadbEngineIT extends SqlContract {
         node.await(
                 "the scheduler",
                 obs -> query(node, "SELECT @@global.event_scheduler").equals("ON"));
+    }
+
+    /** As on a former primary that has created the event while its scheduler was off. */
+    @Test
+    void eventThatIsEnabledOnlyOnTheCandidateStaysDormant() throws Exception {
+        manageEvents = true;
+        startLosslessGroup(2);
+        EngineNode<SqlServer> primary = nodes.get(0);
+        EngineNode<SqlServer> replica = nodes.get(1);
+        primary.server.executeAsRoot(
+                "CREATE PROCEDURE " + SqlAccounts.EVENTS_PROCEDURE + "() " + SqlAccounts.EVENTS_SQL,
+                "GRANT EXECUTE ON PROCEDURE " + SqlAccounts.EVENTS_PROCEDURE + " TO " + TestAccount.REPLICATION.user(),
+                "CREATE EVENT app.purge_writes ON SCHEDULE EVERY 1 SECOND DISABLE DO DELETE FROM app.writes",
+                "SET GLOBAL event_scheduler=ON",
+                "INSERT INTO app.writes VALUES (1)");
+        awaitRow(replica, 1);
+        replica.server.executeAsRoot("SET sql_log_bin=0", "ALTER EVENT app.purge_writes ENABLE");
+        Path seenEvents = workDir.resolve("agent-of-" + replica.server.name()).resolve("running-events");
+        Polling.await("the replica's agent has seen the primary's events", EngineNode.TIMEOUT)
+                .until(() -> Files.exists(seenEvents)
+                        && Files.readAllLines(seenEvents)
+                                .containsAll(List.of("scheduler=true", "app.purge_writes=false")));
+        replica.engine.seal(EngineNode.TIMEOUT);
+
+        replica.engine.promote(new PromoteRequest(2, replica.probe().received(), 0), () -> true, EngineNode.TIMEOUT);
+        replica.engine.finishPromotion(EngineNode.TIMEOUT);
+
+        replica.await(
+                "the scheduler",
+                obs -> query(replica, "SELECT @@global.event_scheduler").equals("ON"));
+        assertThat(query(replica, "SELECT STATUS FROM information_schema.EVENTS"))
+                .isEqualTo("SLAVESIDE_DISABLED");
+        assertThat(rows(replica)).contains(1L);
     }
 
     @Test

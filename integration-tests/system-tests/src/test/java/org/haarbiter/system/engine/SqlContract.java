@@ -88,7 +88,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
     private static final int MAX_PROBLEM_LENGTH = 300;
 
     /** The setting server.manage-events of the engines that are created from now on. */
-    private boolean manageEvents;
+    boolean manageEvents;
 
     /** The setting server.external-channel of the engines that are created from now on. */
     private @Nullable ExternalChannelSettings externalChannel;

@@ -29,6 +29,9 @@ public final class EventScheduler {
             "SELECT EVENT_SCHEMA, EVENT_NAME, DEFINER FROM information_schema.EVENTS"
                     + " WHERE STATUS IN ('SLAVESIDE_DISABLED','REPLICA_SIDE_DISABLED')";
 
+    private static final String ENABLED_SQL =
+            "SELECT EVENT_SCHEMA, EVENT_NAME, DEFINER FROM information_schema.EVENTS WHERE STATUS='ENABLED'";
+
     /** Counts the events that should run, on this server or on the primary. */
     public static final String COUNT_ACTIVE_SQL =
             "SELECT COUNT(*) FROM information_schema.EVENTS WHERE STATUS<>'DISABLED'";
@@ -53,12 +56,26 @@ public final class EventScheduler {
                 continue;
             }
             try {
-                commands.tryRun(enableSql(events, i), deadline);
+                commands.tryRun(alterSql(events, i, "ENABLE"), deadline);
             } catch (MysqlException e) {
                 if (e.kind() != MysqlException.Kind.REJECTED) {
                     throw commands.failure(OPERATION, e);
                 }
                 LOG.warn("enabling event {}.{}: {}", events.text(i, 0), events.text(i, 1), e.getMessage());
+            }
+        }
+    }
+
+    /** Disables the events that were dormant on the previous primary, and that its scheduler would start on this one. Not replicated. */
+    public static void disableDormant(MysqlConnection session, RunningEvents running, long deadline)
+            throws MysqlException {
+        if (!running.schedulerRuns()) {
+            return;
+        }
+        QueryResult events = session.run(ENABLED_SQL, deadline).get(0);
+        for (int i = 0; i < events.size(); i++) {
+            if (running.isKnown(events, i) && !running.runs(events, i)) {
+                session.run("SET sql_log_bin=0;" + alterSql(events, i, "DISABLE ON SLAVE"), deadline);
             }
         }
     }
@@ -103,7 +120,7 @@ public final class EventScheduler {
                     ProblemCode.EVENTS_NOT_RUNNING,
                     (rows.length == 1 ? "A scheduled event is" : rows.length + " scheduled events are")
                             + " still disabled on the primary.",
-                    "Run: " + enableSql(events, rows[0])));
+                    "Run: " + alterSql(events, rows[0], "ENABLE")));
         } else {
             found.addProblem(
                     Problem.info(
@@ -131,16 +148,16 @@ public final class EventScheduler {
     }
 
     /**
-     * The statement that enables an event. It specifies the definer; otherwise the agent would become the definer, and
+     * The statement that sets an event's status. It specifies the definer; otherwise the agent would become the definer, and
      * the event would run with the agent's privileges.
      */
-    private static String enableSql(QueryResult events, int row) {
+    private static String alterSql(QueryResult events, int row, String status) {
         String definer = events.text(row, 2);
         int separator = definer.lastIndexOf('@');
         return "ALTER DEFINER=" + SqlLiterals.quote(definer.substring(0, Math.max(0, separator))) + "@"
                 + SqlLiterals.quote(definer.substring(separator + 1)) + " EVENT " + quoteIdentifier(events.text(row, 0))
                 + "."
-                + quoteIdentifier(events.text(row, 1)) + " ENABLE";
+                + quoteIdentifier(events.text(row, 1)) + " " + status;
     }
 
     private static String quoteIdentifier(String text) {

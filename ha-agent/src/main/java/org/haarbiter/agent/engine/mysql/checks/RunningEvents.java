@@ -127,14 +127,17 @@ public final class RunningEvents {
             return false;
         }
         // The agents themselves turn MariaDB's scheduler off during a switch.
-        boolean scheduler = results.get(0).text(0, 1).equals("ON")
-                || (local.dialect() == SqlDialect.MARIADB && local.isAdopted() && schedulerRuns());
+        boolean schedulerIsOn = results.get(0).text(0, 1).equals("ON");
+        boolean scheduler =
+                schedulerIsOn || (local.dialect() == SqlDialect.MARIADB && local.isAdopted() && schedulerRuns());
         Map<String, Boolean> seen = new TreeMap<>(Map.of(SCHEDULER, scheduler));
         QueryResult events = results.get(1);
         for (int i = 0; i < events.size(); i++) {
             String status = events.text(i, 2);
             if (!status.endsWith("SIDE_DISABLED")) {
-                seen.put(key(events, i), scheduler && status.equals("ENABLED"));
+                // A former primary may still have an event enabled that was dormant on its predecessor.
+                boolean dormant = !schedulerIsOn && isKnown(events, i) && !runs(events, i);
+                seen.put(key(events, i), scheduler && status.equals("ENABLED") && !dormant);
             } else if (fromSource || isKnown(events, i)) {
                 // A new primary may not have enabled its events yet.
                 seen.put(key(events, i), runs(events, i));

@@ -95,6 +95,7 @@ public final class MariadbScheduler {
         } else if (!primary || isOvertaken(ended)) {
             return;
         } else if (adopted && (runningEvents.schedulerRuns() || suspended)) {
+            EventScheduler.disableDormant(session, runningEvents, deadline);
             QueryResult state = session.run(FOLLOW_READ_ONLY + ";SELECT @@global.event_scheduler", deadline)
                     .get(1);
             onState(state.text(0, 0).equals("ON"), ended);
@@ -105,7 +106,7 @@ public final class MariadbScheduler {
                             ? Problem.info(
                                     ProblemCode.EVENTS_NOT_RUNNING,
                                     message,
-                                    "If they should run, run: SET GLOBAL event_scheduler=ON")
+                                    "If they should run, run SET GLOBAL event_scheduler=ON, and ALTER EVENT ... ENABLE for each that a switch has left SLAVESIDE_DISABLED.")
                             : Problem.warning(
                                     ProblemCode.EVENTS_NOT_RUNNING,
                                     message,
