@@ -14,6 +14,7 @@ import org.haarbiter.common.model.Severity;
 import org.haarbiter.common.model.VirtualIpStatus;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.master.core.Arbiter;
+import org.haarbiter.master.core.enrollment.Enrollments;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.AdditionRules;
@@ -118,7 +119,8 @@ final class MemberProblemFinder {
                 ? List.of(escalateIfPrimary(unconnectedProblem(unconnected), role))
                 : justStarted
                         ? List.of()
-                        : List.of(escalateIfPrimary(agentUnreachable("since " + masterInfo.name() + " started"), role));
+                        : List.of(escalateIfPrimary(
+                                agentUnreachable(member, "since " + masterInfo.name() + " started"), role));
     }
 
     private List<Problem> findInReport(
@@ -175,7 +177,7 @@ final class MemberProblemFinder {
     private Problem unreachableProblem(String member, String duration) {
         List<String> nodes = arbiter.describeNodes(name, member, snapshot.nowNanos());
         return nodes.isEmpty()
-                ? agentUnreachable("for " + duration)
+                ? agentUnreachable(member, "for " + duration)
                 : Problem.warning(
                         ProblemCode.NO_ELECTED_NODE,
                         Problem.withPeriod("No elected node has reported for " + duration
@@ -184,7 +186,16 @@ final class MemberProblemFinder {
                         "Start the missing nodes, or the agent beside the elected node.");
     }
 
-    private static Problem agentUnreachable(String since) {
+    private Problem agentUnreachable(String member, String since) {
+        Enrollments enrollments = snapshot.state().enrollments();
+        Enrollments.Holder holder = enrollments.holder(name, member);
+        if (holder != null && enrollments.isRevoked(holder)) {
+            return Remedy.run("To lock its server out too", "group rotate-password " + name)
+                    .problem(
+                            ProblemCode.AGENT_UNREACHABLE,
+                            Severity.WARNING,
+                            "The agent's certificate is revoked. While its server acknowledges commits, a failover may have to wait for it.");
+        }
         return Problem.warning(
                 ProblemCode.AGENT_UNREACHABLE,
                 "No heartbeat has arrived from the agent " + since + ".",

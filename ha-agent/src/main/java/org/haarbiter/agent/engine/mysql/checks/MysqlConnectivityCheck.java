@@ -124,8 +124,10 @@ final class MysqlConnectivityCheck {
                         ConnectivityFailure.rejected("the password of " + account + " has expired on the source: "
                                 + alterUserSql("PASSWORD EXPIRE NEVER"));
                     case ACCOUNT_LOCKED, MARIADB_ACCOUNT_LOCKED ->
-                        ConnectivityFailure.rejected(
-                                account + " is locked on the source: " + alterUserSql("ACCOUNT UNLOCK"));
+                        ConnectivityFailure.rejected(account + " is locked on the source: "
+                                + (settings.replicationAccount().isManaged()
+                                        ? "if a rotation has retired it, leave it locked; the agent gets the new account from the masters"
+                                        : alterUserSql("ACCOUNT UNLOCK")));
                     // These are transient, and the server's own agent reports them.
                     case TOO_MANY_CONNECTIONS, TOO_MANY_USER_CONNECTIONS, SHUTTING_DOWN -> null;
                     case MysqlConnection.UNKNOWN_PLUGIN -> null;

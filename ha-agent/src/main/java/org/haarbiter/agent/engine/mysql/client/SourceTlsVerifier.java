@@ -23,6 +23,7 @@ import org.jspecify.annotations.Nullable;
  * replica. An instance serves one connection.
  */
 public final class SourceTlsVerifier {
+    private static final String REVOKED = "its certificate is revoked";
     private final @Nullable SSLContext context;
 
     /** Verifies the server's certificate; null if any server is accepted. */
@@ -114,7 +115,9 @@ public final class SourceTlsVerifier {
                 ? null
                 : "its identity cannot be verified (" + failure + "): "
                         + (trustManager.revoked != null
-                                ? "run 'hactl adopt' to give it a certificate"
+                                ? failure.equals(REVOKED)
+                                        ? "it gets a new one when its host joins again"
+                                        : "run 'hactl adopt' to give it a certificate"
                                 : "set ssl_cert, ssl_key and ssl_ca in its configuration file, with a certificate for its host name");
     }
 
@@ -154,7 +157,7 @@ public final class SourceTlsVerifier {
         public void checkServerTrusted(X509Certificate[] chain, String type, Socket socket) {
             try {
                 delegate.checkServerTrusted(chain, type, socket);
-                failure = revoked != null && revoked.isRevoked(chain[0]) ? "its certificate is revoked" : null;
+                failure = revoked != null && revoked.isRevoked(chain[0]) ? REVOKED : null;
             } catch (CertificateException e) {
                 failure = String.valueOf(e.getMessage());
             }
