@@ -27,12 +27,7 @@ class SentinelCommandHandlerTest {
                     new SentinelGroup.Replica(new HostPort("10.0.0.3", 6379), true, false, 100)),
             "");
     private static final SentinelGroup DOWN = new SentinelGroup(
-            "stock",
-            3,
-            new HostPort("10.0.1.1", 6380),
-            true,
-            List.of(),
-            "no replica could take over: the group has none");
+            "stock", 3, new HostPort("10.0.1.1", 6380), true, List.of(), "no replica could take over: none is in sync");
 
     private SentinelCommandHandler handler = newHandler(null);
 

@@ -68,7 +68,7 @@ public record Readiness(List<String> candidates, int spareReplicas, List<Problem
                 ineligible.add(reason);
             }
         }
-        String reasons = ineligible.isEmpty() ? "the group has none" : String.join("; ", ineligible);
+        String reasons = ineligible.isEmpty() ? "none is in sync" : String.join("; ", ineligible);
         return of(snapshot, candidates, candidates.isEmpty() ? reasons : null);
     }
 

@@ -32,9 +32,6 @@ import org.jspecify.annotations.Nullable;
 public final class SiteLossPredictor {
     private static final String NOTHING = "nothing";
 
-    private static final Remedy SPREAD_MASTERS =
-            new Remedy("Place the masters in three sites, so that no site has half of them.", "");
-
     private final GroupSnapshot now;
     private final GroupSnapshot after;
     private final Group group;
@@ -139,7 +136,7 @@ public final class SiteLossPredictor {
         } else {
             return null;
         }
-        return stops(quorumLost() + " " + group.primary() + " is fenced, because " + cause + ".", SPREAD_MASTERS);
+        return stops(quorumLost() + " " + group.primary() + " is fenced, because " + cause + ".", keepQuorum());
     }
 
     /** Follows {@link SyncSetRule} and {@link SemiSyncRules#check}. */
@@ -370,13 +367,21 @@ public final class SiteLossPredictor {
     /** Null if there would be a leader that may change the group. The reason starts with the prefix. */
     private @Nullable SiteLossForecast checkLeaderActs(String prefix) {
         if (!masters.keepsQuorum(site)) {
-            return stops(prefix + quorumLost() + " Nothing can be decided without it.", SPREAD_MASTERS);
+            return stops(prefix + quorumLost() + " Nothing can be decided without it.", keepQuorum());
         }
         return now.pause() == null
                 ? null
                 : stops(
                         prefix + "Automatic actions are paused.",
                         Remedy.run("To end the pause", "resume " + now.pauseScope()));
+    }
+
+    private Remedy keepQuorum() {
+        return new Remedy(
+                masters.allReachable().keepsQuorum(site)
+                        ? "Bring the unreachable masters back."
+                        : "Place the masters in three sites, so that no site has half of them.",
+                "");
     }
 
     private String quorumLost() {
