@@ -18,7 +18,7 @@ final class JoinProgressDescriber {
     /** Each argument is null until the agent has one. */
     static JoinProgress describe(@Nullable Goal goal, @Nullable MemberReport report, @Nullable ServerHealth health) {
         if (goal == null || report == null || health == null) {
-            return new JoinProgress(State.RUNNING, "Waiting for the masters to accept this server.");
+            return new JoinProgress(State.RUNNING, "Waiting for the masters' first instruction.");
         }
         if (health.replicating() && goal.role() == TargetRole.REPLICA) {
             return new JoinProgress(State.DONE, "This server is a " + goal.reason() + ", and has caught up.");

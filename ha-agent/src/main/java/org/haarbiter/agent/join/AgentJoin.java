@@ -103,11 +103,11 @@ final class AgentJoin {
             }
             changes.execute("systemctl", "daemon-reload");
             changes.execute("systemctl", "enable", "--now", layout.unit());
-            conclude(layout.group(), client.isGroupAdopted(), accepted, !joinedBefore && !options.has("--no-wait"));
+            conclude(layout.group(), client.isGroupAdopted(), accepted, joinedBefore);
         }
     }
 
-    private void conclude(String group, boolean adopted, boolean accepted, boolean waits) throws JoinException {
+    private void conclude(String group, boolean adopted, boolean accepted, boolean joinedBefore) throws JoinException {
         String acceptance = "The agent runs, and is ignored until an admin runs on a master: hactl member accept "
                 + group + " " + member + " --reason ...";
         if (options.has("--dry-run")) {
@@ -120,13 +120,15 @@ final class AgentJoin {
                                     + group
                             : acceptance + " Then run: hactl adopt " + group);
         } else {
-            changes.note(
-                    "The group " + group
-                            + " is adopted. An empty server gets its settings, with a restart if necessary, and a copy of its data.");
+            if (!joinedBefore) {
+                changes.note("The group " + group
+                        + " is adopted. An empty server gets its settings, with a restart if necessary, and a copy of its data."
+                        + " A server with data is not erased.");
+            }
             if (!accepted) {
                 changes.note(acceptance);
             }
-            if (waits) {
+            if (!joinedBefore && !options.has("--no-wait")) {
                 changes.note("You can interrupt this command; the agent continues.");
                 JoinWatcher.watch(group, METRICS_PORT + portOffset, changes::note);
             } else {

@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.util.List;
@@ -91,11 +92,13 @@ public final class ServerCertificateFiles {
         try {
             copy(ca);
             originalCa = ca;
-        } catch (IOException | GeneralSecurityException | SettingsException e) {
+        } catch (NoSuchFileException e) {
             throw new EngineException(
-                    "cannot install the server's certificate in " + directory + " (" + e
-                            + "); the agent obtains it from the masters' join port within seconds of its start",
+                    "waiting for the server's certificate, which the agent obtains from the masters' join port within seconds of its start ("
+                            + e.getFile() + " does not exist)",
                     e);
+        } catch (IOException | GeneralSecurityException | SettingsException e) {
+            throw new EngineException("cannot install the server's certificate in " + directory + " (" + e + ")", e);
         }
     }
 
