@@ -5,8 +5,8 @@ import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 
 /**
- * Lets two replicas exit together while commits wait for several acks, one of them after it has fallen behind. These
- * faults have their own random stream.
+ * Lets two replicas exit together while commits wait for several acks, one of them after it has fallen behind. With one ack,
+ * lets the primary exit with its sync replicas while the asynchronous ones are behind. These faults have their own random stream.
  */
 final class ReplicaExitFaults {
     private final World world;
@@ -23,8 +23,30 @@ final class ReplicaExitFaults {
         world.eventQueue.schedule(random.millis(1_500, 5_000), () -> {
             if (!world.healed) {
                 world.groups.forEach(this::killTwoReplicas);
+                world.groups.forEach(this::leaveOnlyAsyncReplicas);
                 start();
             }
+        });
+    }
+
+    private void leaveOnlyAsyncReplicas(SimGroup group) {
+        Group committed = world.committed(group);
+        if (committed == null
+                || committed.requiredAcks() != 1
+                || committed.syncSet().equals(committed.replicas())) {
+            return;
+        }
+        world.count("fault-sync-set-exits");
+        List<Member> lagging = committed.replicas().stream()
+                .filter(replica -> !committed.isInSyncSet(replica.name()))
+                .toList();
+        lagging.forEach(replica -> world.network.cut(committed.primary(), replica.name(), false));
+        world.eventQueue.schedule(random.millis(20, 200), () -> {
+            if (!world.healed) {
+                committed.syncSet().forEach(replica -> faults.kill(group.server(replica.name())));
+                faults.kill(group.server(committed.primary()));
+            }
+            lagging.forEach(replica -> world.network.heal(committed.primary(), replica.name()));
         });
     }
 

@@ -55,11 +55,12 @@ final class MutantCatalog {
 
     static final List<Mutant> DEFAULTS = List.of(
             mutant(
+                    ExtraFaults.REPLICA_EXITS,
                     "an asynchronous replica counts towards the sealed quorum",
+                    InvariantChecker.UNDER_REPLICATED,
                     master("rules/LosslessProof"),
                     "return snapshot.inSyncSet(sealed).stream()",
-                    "return sealed.stream()",
-                    12_000),
+                    "return sealed.stream()"),
             mutant(
                     "a replica sends acks although it is not in the sync set",
                     master("rules/GoalPlanner"),
