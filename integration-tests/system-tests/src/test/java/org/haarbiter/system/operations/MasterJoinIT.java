@@ -168,6 +168,9 @@ class MasterJoinIT {
                         .until(() -> revoked.mastersConnected() == 0);
             }
         }
+        Polling.await("the problem of the revoked member", TIMEOUT)
+                .untilAsserted(() -> assertThat(run("hactl", "check orders").combined())
+                        .contains("certificate is revoked", "group rotate-password orders"));
         assertThatThrownBy(() -> enroll(26, 1, stolen)).hasMessageContaining("unknown, expired or revoked");
         String general = hactl("token create orders");
         assertThatThrownBy(() -> enroll(23, 1, general)).hasMessageContaining("this key is revoked");
