@@ -66,18 +66,37 @@ public final class EventScheduler {
         }
     }
 
-    /** Disables the events that were dormant on the previous primary, and that its scheduler would start on this one. Not replicated. */
-    public static void disableDormant(MysqlConnection session, RunningEvents running, long deadline)
+    /**
+     * Disables the events that were dormant on the previous primary, and that MariaDB's scheduler would start on this one. Not replicated.
+     *
+     * @return false if the server has rejected that, so that the scheduler must stay off; a problem is then added
+     */
+    public static boolean disableDormant(
+            MysqlConnection session, RunningEvents running, long deadline, ProblemCollector found)
             throws MysqlException {
         if (!running.schedulerRuns()) {
-            return;
+            return true;
         }
         QueryResult events = session.run(ENABLED_SQL, deadline).get(0);
         for (int i = 0; i < events.size(); i++) {
-            if (running.isKnown(events, i) && !running.runs(events, i)) {
+            if (!running.isKnown(events, i) || running.runs(events, i)) {
+                continue;
+            }
+            try {
                 session.run("SET sql_log_bin=0;" + alterSql(events, i, "DISABLE ON SLAVE"), deadline);
+            } catch (MysqlException e) {
+                if (e.kind() != MysqlException.Kind.REJECTED) {
+                    throw e;
+                }
+                found.addProblem(Problem.warning(
+                        ProblemCode.EVENTS_NOT_RUNNING,
+                        "The scheduler stays off, because the agent cannot disable a dormant event (error " + e.code()
+                                + ").",
+                        "Grant it SET USER and BINLOG ADMIN, or run: " + alterSql(events, i, "DISABLE")));
+                return false;
             }
         }
+        return true;
     }
 
     /** Finds out which events run on the primary, and then checks them. */

@@ -44,6 +44,9 @@ public final class RunningEvents {
     private Map<String, Boolean> stored = Map.of();
     private @Nullable HostPort askedSource;
 
+    /** False once this server's own scheduler has been seen running, since when its events' states are the operator's. */
+    private boolean inherited = true;
+
     /** Loads what an earlier agent process has seen. */
     public RunningEvents(LocalServer local) {
         this.local = local;
@@ -128,6 +131,7 @@ public final class RunningEvents {
         }
         // The agents themselves turn MariaDB's scheduler off during a switch.
         boolean schedulerIsOn = results.get(0).text(0, 1).equals("ON");
+        inherited = fromSource || (inherited && !schedulerIsOn);
         boolean scheduler =
                 schedulerIsOn || (local.dialect() == SqlDialect.MARIADB && local.isAdopted() && schedulerRuns());
         Map<String, Boolean> seen = new TreeMap<>(Map.of(SCHEDULER, scheduler));
@@ -136,7 +140,7 @@ public final class RunningEvents {
             String status = events.text(i, 2);
             if (!status.endsWith("SIDE_DISABLED")) {
                 // A former primary may still have an event enabled that was dormant on its predecessor.
-                boolean dormant = !schedulerIsOn && isKnown(events, i) && !runs(events, i);
+                boolean dormant = inherited && !schedulerIsOn && isKnown(events, i) && !runs(events, i);
                 seen.put(key(events, i), scheduler && status.equals("ENABLED") && !dormant);
             } else if (fromSource || isKnown(events, i)) {
                 // A new primary may not have enabled its events yet.

@@ -95,7 +95,9 @@ public final class MariadbScheduler {
         } else if (!primary || isOvertaken(ended)) {
             return;
         } else if (adopted && (runningEvents.schedulerRuns() || suspended)) {
-            EventScheduler.disableDormant(session, runningEvents, deadline);
+            if (!EventScheduler.disableDormant(session, runningEvents, deadline, found)) {
+                return;
+            }
             QueryResult state = session.run(FOLLOW_READ_ONLY + ";SELECT @@global.event_scheduler", deadline)
                     .get(1);
             onState(state.text(0, 0).equals("ON"), ended);
