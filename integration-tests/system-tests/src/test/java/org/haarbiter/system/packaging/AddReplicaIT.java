@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
 
 /**
  * Executes docs/how-to/add-replica.md with the Debian packages: db-4 is added while a client writes, the primary db-1 is lost for good during
- * the copy, db-2 is removed, and db-4 leaves after a release.
+ * the copy, db-2 is removed, and db-4 leaves after a release. SQL groups also lose their primary before and after the copy.
  */
 @Tag("replicas")
 class AddReplicaIT {
@@ -33,9 +33,22 @@ class AddReplicaIT {
 
     @Test
     void mysql80() throws Exception {
-        Path home =
-                MysqlVersions.assume80().path().toRealPath().resolve("../..").normalize();
-        new SqlRun("mysql", 6).execute("--bind-ro=" + home + ":/opt/mysql");
+        new SqlRun("mysql", 6).execute(bindMysql80());
+    }
+
+    @Test
+    void mariadbFailsOverBeforeAndAfterTheCopy() throws Exception {
+        new FailoversAroundCopy("mariadb").execute();
+    }
+
+    @Test
+    void mysql80FailsOverBeforeAndAfterTheCopy() throws Exception {
+        new FailoversAroundCopy("mysql").execute(bindMysql80());
+    }
+
+    private static String bindMysql80() throws IOException {
+        return "--bind-ro="
+                + MysqlVersions.assume80().path().toRealPath().resolve("../..").normalize() + ":/opt/mysql";
     }
 
     @Test
@@ -97,7 +110,8 @@ class AddReplicaIT {
                     hactl("adopt " + group + " --yes");
                     makePrimary(1);
                     hosts.await(MASTER, "hactl check | grep -E '^" + group + " +(ok|info|warning) +db-., db-.'");
-                    addWhileThePrimaryIsLost();
+                    startJoin();
+                    add();
                 } finally {
                     writer.destroyForcibly().waitFor();
                     System.out.println(hosts.host(NEW).run("cat /srv/join.log").combined());
@@ -105,8 +119,7 @@ class AddReplicaIT {
                             .run("hactl check " + group + "; grep -o '\"message\":\"[^\"]*' " + AUDIT_FILE)
                             .combined());
                 }
-                removeMembers();
-                releaseAndLeave();
+                afterWrites();
             }
             WorkDirectories.delete(workDir);
         }
@@ -134,7 +147,7 @@ class AddReplicaIT {
                             + " apt-get install -y /srv/ha-arbiter-" + (host == MASTER ? "" : "agent") + "*.deb");
         }
 
-        private void addWhileThePrimaryIsLost() throws Exception {
+        private void startJoin() throws Exception {
             String join = hactl("token create " + group + tokenOptions())
                     .lines()
                     .filter(line -> line.contains("ha-agent join"))
@@ -144,22 +157,42 @@ class AddReplicaIT {
                     NEW,
                     "systemd-run --unit=join sh -c '" + join.strip()
                             + " >/srv/join.log 2>&1; echo exit $$? >>/srv/join.log'");
-            startCopy();
-            run(MASTER, "ip link set db1 down");
-            run(
-                    1,
-                    "systemctl mask --runtime " + unit + " ha-agent@" + group + "; systemctl kill --signal=KILL " + unit
-                            + " ha-agent@" + group);
-            hosts.await(MASTER, health(2, "primary") + " || " + health(3, "primary"));
-            awaitWrites();
+        }
 
+        /** Completes the join while the client writes. */
+        void add() throws Exception {
+            startCopy();
+            losePrimary(1);
+            awaitWrites();
+            awaitJoined();
+            assertThat(run(MASTER, "cat " + AUDIT_FILE))
+                    .as("the failover happened between the start of the copy and its end")
+                    .containsSubsequence("db-4 is being rebuilt", "PRIMARY_UNREACHABLE", "db-4 is a new replica");
+        }
+
+        /** The steps after the client has stopped. */
+        void afterWrites() throws Exception {
+            removeMembers();
+            releaseAndLeave();
+        }
+
+        /** Cuts this host off for good, and waits until another one is the primary. */
+        final void losePrimary(int host) throws Exception {
+            run(MASTER, "ip link set db" + host + " down");
+            String units = unit + " ha-agent@" + group;
+            run(host, "systemctl mask --runtime " + units + "; systemctl kill --signal=KILL " + units);
+            hosts.await(MASTER, health(MASTER, "primary") + " || " + health(host == 1 ? 2 : NEW, "primary"));
+        }
+
+        final void awaitJoined() throws Exception {
             awaitJoinOutput("^exit");
             assertThat(run(NEW, "cat /srv/join.log"))
                     .contains("is adopted", "has caught up", "exit 0")
                     .doesNotContain("only observed", "hactl adopt");
-            assertThat(run(MASTER, "cat " + AUDIT_FILE))
-                    .as("the failover happened between the start of the copy and its end")
-                    .containsSubsequence("db-4 is being rebuilt", "PRIMARY_UNREACHABLE", "db-4 is a new replica");
+            assertNewMemberHasAllWrites();
+        }
+
+        final void assertNewMemberHasAllWrites() throws Exception {
             List<String> ids = awaitWrites();
             hosts.await(NEW, listWrites() + " | grep -x " + ids.get(ids.size() - 1));
             assertThat(run(NEW, listWrites()).lines()).containsAll(ids);
@@ -197,7 +230,7 @@ class AddReplicaIT {
             hosts.await(newIsPrimary ? MASTER : NEW, listWrites() + " | grep -x 1000000");
         }
 
-        private void makePrimary(int host) {
+        final void makePrimary(int host) {
             hosts.await(
                     MASTER,
                     health(host, "primary") + " || hactl switchover " + group + " --to db-" + host + " --reason test");
@@ -241,7 +274,7 @@ class AddReplicaIT {
         }
     }
 
-    private static final class SqlRun extends Run {
+    private static class SqlRun extends Run {
         private static final String FIXTURE = "running-sql-group.sh";
         private final int mibPerSecond;
 
@@ -288,13 +321,22 @@ class AddReplicaIT {
 
         @Override
         void startCopy() throws Exception {
+            addWithWrongServerId();
+            correctServerId();
+            awaitJoinOutput("COPY");
+        }
+
+        /** The member is then part of the group, and its copy cannot start. */
+        final void addWithWrongServerId() throws Exception {
             awaitJoinOutput("hactl member accept orders db-4");
             hosts.await(MASTER, "hactl member accept orders db-4 --reason test");
             awaitJoinOutput("data of its own");
             run(NEW, "mariadb -e 'SELECT * FROM own.t; DROP DATABASE own'");
             awaitJoinOutput("server_id is 1");
+        }
+
+        final void correctServerId() throws Exception {
             run(NEW, "sed -i s/^server_id=1/server_id=4/ /etc/mysql/*.conf.d/*.cnf; systemctl restart " + unit);
-            awaitJoinOutput("COPY");
         }
 
         @Override
@@ -305,6 +347,37 @@ class AddReplicaIT {
         @Override
         String write(long id) {
             return "mariadb -uapp -pApp-pass-1 -h127.0.0.1 -e 'INSERT INTO shop.orders VALUES (" + id + ")'";
+        }
+    }
+
+    /** Loses db-1 while db-4 waits for its copy, and db-2 once db-4 is a replica. */
+    private static final class FailoversAroundCopy extends SqlRun {
+        FailoversAroundCopy(String engine) {
+            super(engine, 0);
+        }
+
+        @Override
+        void add() throws Exception {
+            addWithWrongServerId();
+            losePrimary(1);
+            correctServerId();
+            awaitJoined();
+            hactl("ack orders --reason test");
+            makePrimary(2);
+            hosts.await(MASTER, "hactl check | grep -E '^orders +[a-z]+ +db-[34], db-[34]'");
+            losePrimary(2);
+            assertNewMemberHasAllWrites();
+            assertThat(run(MASTER, "cat " + AUDIT_FILE))
+                    .containsSubsequence(
+                            "PRIMARY_UNREACHABLE",
+                            "db-4 is being rebuilt",
+                            "db-4 is a new replica",
+                            "PRIMARY_UNREACHABLE");
+        }
+
+        @Override
+        void afterWrites() {
+            // Only two members are left.
         }
     }
 

@@ -180,7 +180,7 @@ final class TutorialHosts implements AutoCloseable {
                 .until(() -> host(host).run(script), result -> result.exitCode() == 0);
     }
 
-    /** Starts a class of the tests in the hosts' network. The caller stops it. */
+    /** Starts a class of the tests in the hosts' network, with the number of hosts as its argument. The caller stops it. */
     Process startClient(Class<?> main, Path output, Path errors) throws IOException {
         return host(3).inNetwork(
                         "setsid",
@@ -192,7 +192,8 @@ final class TutorialHosts implements AutoCloseable {
                         "-XX:TieredStopAtLevel=1",
                         "-cp",
                         System.getProperty("java.class.path"),
-                        main.getName())
+                        main.getName(),
+                        Integer.toString(hosts.size()))
                 .redirectOutput(output.toFile())
                 .redirectError(errors.toFile())
                 .start();

@@ -20,7 +20,7 @@ public final class TutorialRedisClientMain {
 
     private TutorialRedisClientMain() {}
 
-    /** Takes no arguments. */
+    /** Ignores its arguments. */
     public static void main(String[] arguments) {
         PrintStream writes = System.out;
         // The library logs to standard output.

@@ -25,13 +25,14 @@ public final class TutorialSqlClientMain {
 
     private TutorialSqlClientMain() {}
 
-    /** Takes no arguments. */
+    /** The argument is the number of hosts. */
     public static void main(String[] arguments) {
         // Checks continuously, as a load balancer does.
         AtomicReference<String> latest = new AtomicReference<>(TutorialHosts.address(1));
         Executors.newSingleThreadScheduledExecutor()
                 .scheduleWithFixedDelay(
-                        () -> latest.set(findPrimary(Objects.requireNonNull(latest.get()))),
+                        () -> latest.set(
+                                findPrimary(Integer.parseInt(arguments[0]), Objects.requireNonNull(latest.get()))),
                         0,
                         100,
                         TimeUnit.MILLISECONDS);
@@ -78,8 +79,8 @@ public final class TutorialSqlClientMain {
         }
     }
 
-    private static String findPrimary(String previous) {
-        for (int host : TutorialHosts.ALL) {
+    private static String findPrimary(int hosts, String previous) {
+        for (int host = 1; host <= hosts; host++) {
             String address = TutorialHosts.address(host);
             try {
                 HttpURLConnection check = (HttpURLConnection) URI.create("http://" + address + ":9201/primary")
