@@ -449,7 +449,7 @@ final class FaultInjector {
     /**
      * Requests a switchover while the primary is hung. The primary is then partitioned from the masters, and resumes.
      */
-    private void hangDuringDrain(SimGroup group, SimServer primary, SimServer other) {
+    void hangDuringDrain(SimGroup group, SimServer primary, SimServer other) {
         world.eventQueue.log("compound fault: " + primary.name + " hangs, is drained, is partitioned, and resumes");
         hang(primary, random.millis(1_300, 3_500));
         schedule(

@@ -12,6 +12,8 @@ enum SeedRange {
     UNATTENDED(700_000_001),
     /** {@link LyingAgentSimulation}. */
     LYING_AGENT(800_000_001),
+    /** {@link ScriptedFaults}. */
+    SCRIPTED(900_000_001),
     /** {@link ShardSimulation} with leases. */
     LEASED_REDIS_CLUSTER(1_000_000_001),
     /** {@link ShardSimulation} without leases. */

@@ -110,6 +110,15 @@ public final class Simulation {
         SeedRange range = SeedRange.of(seed);
         return switch (range) {
             case GENERAL, REBUILDS, COMBINED, UNATTENDED -> runGroups(seed, range, random, fleetSize, keepTrace);
+            case SCRIPTED -> {
+                ScriptedFaults.Script script = ScriptedFaults.Script.of(seed);
+                World world = new World(script.config(random), random.split("world"), keepTrace);
+                yield run(seed, world, keepTrace, () -> {
+                    FaultInjector faults = new FaultInjector(world, random.split("faults"));
+                    new ScriptedFaults(world, faults, random.split("script")).start(script);
+                    runAndRecover(world, faults, ScriptedFaults.END_NANOS, random);
+                });
+            }
             case LYING_AGENT -> {
                 World world = new World(LyingAgentSimulation.config(random), random.split("world"), keepTrace);
                 yield run(seed, world, keepTrace, new LyingAgentSimulation(world, random)::run);
@@ -283,6 +292,11 @@ public final class Simulation {
         if (massFailure) {
             faults.injectMassFailure(faultsEndNanos);
         }
+        runAndRecover(world, faults, faultsEndNanos, random);
+    }
+
+    /** Runs until the faults end, heals them, and checks that every group recovers. */
+    private static void runAndRecover(World world, FaultInjector faults, long faultsEndNanos, SeededRandom random) {
         world.start();
         while (world.eventQueue.step(faultsEndNanos)) {
             // Each event checks the invariants it could break.

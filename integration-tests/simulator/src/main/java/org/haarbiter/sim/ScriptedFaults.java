@@ -1,0 +1,161 @@
+package org.haarbiter.sim;
+
+import java.util.Objects;
+import java.util.TreeMap;
+import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.common.model.position.ReplicationProtocol;
+import org.haarbiter.master.core.observed.QuorumLossPolicy;
+import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.Policy;
+import org.haarbiter.master.core.state.PromotionPolicy;
+import org.haarbiter.master.core.state.SitePolicy;
+import org.haarbiter.master.core.state.Survival;
+
+/**
+ * Injects one sequence of faults into a healthy group of the kind that it endangers. Random faults produce these sequences in one seed of
+ * thousands, and any change of the simulator moves that seed.
+ */
+final class ScriptedFaults {
+    /** The seeds of {@link SeedRange#SCRIPTED} take these in turn. */
+    enum Script {
+        /** A Redis primary restarts while the masters reach no replica. */
+        REDIS_PRIMARY_RESTARTS,
+        /** A Redis primary exits, one replica restarts, and the masters do not reach the other. */
+        REDIS_REPLICA_RESTARTS,
+        /** A primary with a shortened lease is partitioned, and an operator replaces it at once. */
+        SHORT_LEASE_EXPIRES,
+        /** The agent of a primary that responds to no probe restarts, and is then partitioned. */
+        BUSY_PRIMARY_LOSES_AGENT,
+        /** {@link FaultInjector#hangDuringDrain}. */
+        DRAIN_HANGS,
+        /** The primary exits while the replica that has received the most has applied the least. */
+        ADVANCED_REPLICA_APPLIES_SLOWLY,
+        /** Of three replicas with two required acks, one falls behind and exits, and an operator fences another. */
+        HOLDER_IS_FENCED;
+
+        static Script of(long seed) {
+            return values()[(int) ((seed - SeedRange.SCRIPTED.firstSeed) % values().length)];
+        }
+
+        World.Config config(SeededRandom random) {
+            ReplicationProtocol sql = random.percent(50) ? ReplicationProtocol.MYSQL : ReplicationProtocol.MARIADB;
+            ReplicationProtocol kind = switch (this) {
+                case REDIS_PRIMARY_RESTARTS, REDIS_REPLICA_RESTARTS -> ReplicationProtocol.REDIS;
+                case SHORT_LEASE_EXPIRES, DRAIN_HANGS -> random.percent(50) ? ReplicationProtocol.REDIS : sql;
+                case BUSY_PRIMARY_LOSES_AGENT, ADVANCED_REPLICA_APPLIES_SLOWLY -> sql;
+                case HOLDER_IS_FENCED -> ReplicationProtocol.MYSQL;
+            };
+            boolean lossless = this == ADVANCED_REPLICA_APPLIES_SLOWLY || this == HOLDER_IS_FENCED;
+            Policy policy = (lossless ? Policy.LOSSLESS : Policy.AVAILABLE)
+                    .withPromotion(new PromotionPolicy(SitePolicy.ANY, 0, new TreeMap<>()))
+                    .withSurvive(Survival.HOST);
+            return new World.Config(
+                    3,
+                    this == HOLDER_IS_FENCED ? 4 : 3,
+                    kind,
+                    policy,
+                    true,
+                    -1,
+                    QuorumLossPolicy.PEER_LEASE,
+                    1,
+                    this == BUSY_PRIMARY_LOSES_AGENT,
+                    this == SHORT_LEASE_EXPIRES,
+                    false);
+        }
+    }
+
+    /** The virtual time at which all faults heal. */
+    static final long END_NANOS = 11_000_000_000L;
+
+    private final World world;
+    private final FaultInjector faults;
+    private final SeededRandom random;
+
+    ScriptedFaults(World world, FaultInjector faults, SeededRandom random) {
+        this.world = world;
+        this.faults = faults;
+        this.random = random;
+    }
+
+    /** Runs the script once the group has settled. */
+    void start(Script script) {
+        schedule(5_000, 6_000, () -> inject(script, world.groups.get(0)));
+    }
+
+    private void inject(Script script, SimGroup group) {
+        Group committed = Objects.requireNonNull(world.committed(group), "the group was not adopted");
+        SimServer primary = group.server(committed.primary());
+        SimServer first = group.server(committed.replicas().get(0).name());
+        SimServer second = group.server(committed.replicas().get(1).name());
+        world.count("fault-script-" + script);
+        world.eventQueue.log("scripted fault: " + script);
+        switch (script) {
+            case REDIS_PRIMARY_RESTARTS -> {
+                cutFromMasters(first);
+                cutFromMasters(second);
+                schedule(0, 1_500, () -> restart(primary));
+            }
+            case REDIS_REPLICA_RESTARTS -> {
+                cutFromMasters(second);
+                schedule(0, 1_500, () -> {
+                    primary.crash("killed");
+                    schedule(2_000, 4_000, () -> world.bootIfDown(primary));
+                    restart(first);
+                });
+            }
+            case SHORT_LEASE_EXPIRES -> {
+                faults.isolate(primary.name, false);
+                for (int millis = 0; millis < 1_000; millis += 100) {
+                    schedule(
+                            millis,
+                            millis + 100,
+                            () -> world.command(
+                                    new AdminCommand.Failover(group.name, null, false, 0, "operator", "now")));
+                }
+            }
+            case BUSY_PRIMARY_LOSES_AGENT -> {
+                primary.probeFault = new ProbeFaults.Fault(ProbeFaults.Kind.STALLED, END_NANOS);
+                faults.restartAgent(group.agent(primary.name));
+                schedule(100, 700, () -> faults.isolate(primary.name, false));
+            }
+            case DRAIN_HANGS -> faults.hangDuringDrain(group, primary, first);
+            case ADVANCED_REPLICA_APPLIES_SLOWLY -> {
+                first.applyLagNanos = random.millis(1_000, 1_900);
+                world.network.setDelay(primary.name, second.name, random.millis(100, 500));
+                schedule(600, 1_000, () -> {
+                    world.network.cut(primary.name, second.name, false);
+                    faults.kill(primary);
+                });
+            }
+            case HOLDER_IS_FENCED -> {
+                world.network.cut(primary.name, second.name, true);
+                schedule(100, 300, () -> {
+                    world.network.cut(primary.name, first.name, true);
+                    first.loseConnection();
+                    second.crash("killed");
+                });
+                schedule(
+                        500,
+                        900,
+                        () -> world.command(new AdminCommand.Fence(group.name, first.name, 0, "operator", "repair")));
+                schedule(2_000, 4_000, () -> world.bootIfDown(second));
+            }
+        }
+    }
+
+    private void restart(SimServer server) {
+        faults.kill(server);
+        schedule(1, 100, () -> world.bootIfDown(server));
+    }
+
+    private void cutFromMasters(SimServer server) {
+        for (SimMaster master : world.masters) {
+            world.network.cut(server.name, master.name, false);
+            world.network.cut(master.name, server.name, false);
+        }
+    }
+
+    private void schedule(int fromMillis, int toMillis, Runnable action) {
+        world.scheduleFault(random.millis(fromMillis, toMillis), action);
+    }
+}
