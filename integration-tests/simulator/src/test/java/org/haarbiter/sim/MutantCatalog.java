@@ -7,7 +7,9 @@ import static org.haarbiter.sim.MutantRunner.model;
 import static org.haarbiter.sim.MutantRunner.sim;
 
 import java.util.List;
+import java.util.stream.LongStream;
 import org.haarbiter.sim.MutantRunner.Mutant;
+import org.haarbiter.sim.ScriptedFaults.Script;
 import org.haarbiter.sim.Simulation.ExtraFaults;
 
 /** The mutants. If the simulator misses one, add richer faults instead of removing the mutant. */
@@ -39,6 +41,16 @@ final class MutantCatalog {
     private static Mutant mutant(
             SeedRange range, String description, String invariant, String file, String original, String replacement) {
         return new Mutant(description, file, List.of(original, replacement), range.firstSeed, 1, 500, invariant);
+    }
+
+    /** A mutant that must break an invariant in one of the first seeds of a script. */
+    private static Mutant mutant(Script script, String description, String file, String original, String replacement) {
+        long firstSeed = LongStream.iterate(SeedRange.SCRIPTED.firstSeed, seed -> seed + 1)
+                .filter(seed -> Script.of(seed) == script)
+                .findFirst()
+                .orElseThrow();
+        return new Mutant(
+                description, file, List.of(original, replacement), firstSeed, Script.values().length, 200, null);
     }
 
     /** A mutant that understates what a switch loses. */
@@ -155,9 +167,8 @@ final class MutantCatalog {
                     "DataLoss.NONE : DataLoss.NONE"),
             claimMutant("a switch omits the loss of the one that it has superseded", "earlier.plus(loss)", "loss"),
             mutant(
-                    ExtraFaults.EARLY_DETECTION,
+                    Script.SHORT_LEASE_EXPIRES,
                     "the leader grants a longer lease than it waits for",
-                    SPLIT_BRAIN,
                     master("GroupTracker"),
                     "arrivedNanos - shortenedNanos",
                     "arrivedNanos - 3 * shortenedNanos"),
@@ -304,9 +315,8 @@ final class MutantCatalog {
                     "primaryReport == null || !primaryReport.mayBeClone(group);",
                     "true;"),
             mutant(
-                    ExtraFaults.PROBES,
+                    Script.BUSY_PRIMARY_LOSES_AGENT,
                     "a restarted agent does not fence a busy primary that has not responded yet",
-                    SPLIT_BRAIN,
                     agent("FencingPolicy"),
                     "ServerState.UNKNOWN && !writable)",
                     "ServerState.UNKNOWN && state.writableEpoch() == 0 && !state.enablingWrites())"),
@@ -360,17 +370,17 @@ final class MutantCatalog {
                     "reconciler.requiredAcks(server, probes.fullResponseNanos())",
                     "reconciler.requiredAcks(server, probes.respondedNanos())"),
             mutant(
+                    Script.REDIS_PRIMARY_RESTARTS,
                     "a Redis primary that restarted empty becomes writable before its replicas have reported",
                     master("rules/SelectionByPosition"),
                     "if (selection.oldPrimary() == null &&",
-                    "if (selection.group().replicas().isEmpty() &&",
-                    12_000),
+                    "if (selection.group().replicas().isEmpty() &&"),
             mutant(
+                    Script.REDIS_REPLICA_RESTARTS,
                     "a Redis replica that restarted empty is promoted before the others have reported",
                     master("rules/SelectionByPosition"),
                     "return replica.data().isComplete() ||",
-                    "return true ||",
-                    12_000),
+                    "return true ||"),
             mutant(
                     "the replicas of a primary that lost writes stay in sync without a comparison",
                     master("rules/SelectionEntry"),
@@ -489,11 +499,11 @@ final class MutantCatalog {
                     "if (group.epoch() < 0) {",
                     12_000),
             mutant(
+                    Script.ADVANCED_REPLICA_APPLIES_SLOWLY,
                     "the candidate is missing transactions of another sealed replica",
-                    master("rules/PositionComparison"),
-                    "return covering(snapshot, sealed, sealed);",
-                    "return sealed;",
-                    12_000),
+                    master("rules/SelectionByAcks"),
+                    "return covering(selection, selection.sealed());",
+                    "return covering(selection, List.of());"),
             mutant(
                     "a replica with an incomplete history counts in the lossless proof",
                     master("rules/LosslessProof"),
@@ -513,9 +523,8 @@ final class MutantCatalog {
                     "other -> true,",
                     12_000),
             mutant(
-                    ExtraFaults.REPLICA_EXITS,
-                    "a dead replica is marked out of sync although too few of the others have its writes",
-                    InvariantChecker.UNDER_REPLICATED,
+                    Script.HOLDER_IS_FENCED,
+                    "a replica is marked out of sync although too few of the others have its writes",
                     master("rules/MembershipRules"),
                     "&& holders >= group.requiredAcks()",
                     "&& holders >= 0"),
@@ -577,11 +586,11 @@ final class MutantCatalog {
                     "report.fencedEpoch() != group.epoch() || (report.source() != null && report.sealedEpoch() != group.epoch())",
                     12_000),
             mutant(
+                    Script.DRAIN_HANGS,
                     "a draining primary is not fenced when its lease expires",
                     agent("FencingPolicy"),
                     "new Step.Fence(0, \"the lease expired during the drain\")",
-                    "null",
-                    12_000),
+                    "null"),
             mutant(
                     "DNS accepts an update with an older epoch",
                     sim("SimDns"),
