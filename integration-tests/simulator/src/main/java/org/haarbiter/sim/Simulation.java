@@ -78,6 +78,9 @@ public final class Simulation {
     private static final long SECOND = 1_000_000_000L;
     private static final long GRACE_PERIOD = 8 * SECOND;
 
+    /** The lowest lag limit, 1.6 s with the simulator's timing, and time for an election. */
+    private static final long LAG_LIMIT_WITH_ELECTION_MILLIS = 3_000;
+
     /**
      * The result of a run.
      *
@@ -392,7 +395,10 @@ public final class Simulation {
         String primary = committed.primary();
         world.partition(primary::equals);
         int first = random.nextInt(world.masters.size());
-        for (int i = 0; i < world.masters.size() / 2; i++) {
+        // guarantees.md: an election counts towards a bounded group's lag limit.
+        long maxLagMillis = committed.policy().maxLagMillis();
+        boolean allowsElection = maxLagMillis == 0 || maxLagMillis >= LAG_LIMIT_WITH_ELECTION_MILLIS;
+        for (int i = 0; allowsElection && i < world.masters.size() / 2; i++) {
             world.partition(world.masters.get((first + i) % world.masters.size()).name::equals);
         }
         if (!world.runUntil(() -> !primary.equals(world.invariants.lastWriter(group)), 5 * GRACE_PERIOD)) {
