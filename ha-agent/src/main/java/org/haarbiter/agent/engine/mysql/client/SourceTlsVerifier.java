@@ -23,7 +23,6 @@ import org.jspecify.annotations.Nullable;
  * replica. An instance serves one connection.
  */
 public final class SourceTlsVerifier {
-    private static final String REVOKED = "its certificate is revoked";
     private final @Nullable SSLContext context;
 
     /** Verifies the server's certificate; null if any server is accepted. */
@@ -115,7 +114,7 @@ public final class SourceTlsVerifier {
                 ? null
                 : "its identity cannot be verified (" + failure + "): "
                         + (trustManager.revoked != null
-                                ? failure.equals(REVOKED)
+                                ? trustManager.certificateRevoked
                                         ? "it gets a new one when its host joins again"
                                         : "run 'hactl adopt' to give it a certificate"
                                 : "set ssl_cert, ssl_key and ssl_ca in its configuration file, with a certificate for its host name");
@@ -148,6 +147,8 @@ public final class SourceTlsVerifier {
         /** Why the certificate was rejected; null once a certificate has been verified. */
         private volatile @Nullable String failure = "it presented no certificate";
 
+        private volatile boolean certificateRevoked;
+
         DeferredTrustManager(X509ExtendedTrustManager delegate, @Nullable X509CRL revoked) {
             this.revoked = revoked;
             this.delegate = delegate;
@@ -157,7 +158,8 @@ public final class SourceTlsVerifier {
         public void checkServerTrusted(X509Certificate[] chain, String type, Socket socket) {
             try {
                 delegate.checkServerTrusted(chain, type, socket);
-                failure = revoked != null && revoked.isRevoked(chain[0]) ? REVOKED : null;
+                certificateRevoked = revoked != null && revoked.isRevoked(chain[0]);
+                failure = certificateRevoked ? "its certificate is revoked" : null;
             } catch (CertificateException e) {
                 failure = String.valueOf(e.getMessage());
             }
