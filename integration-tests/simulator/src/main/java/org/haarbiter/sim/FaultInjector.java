@@ -320,10 +320,7 @@ final class FaultInjector {
      */
     private void expirePeerLease(SimGroup group, SimServer primary, SimServer other) {
         world.eventQueue.log("compound fault: " + primary.name + " reaches only its peers, and is then isolated");
-        for (SimMaster master : world.masters) {
-            world.network.cut(primary.name, master.name, false);
-            world.network.cut(master.name, primary.name, false);
-        }
+        cutFromMasters(primary);
         boolean delayGrants = random.percent(50);
         schedule(1_100, 1_600, () -> {
             for (SimServer peer : group.servers) {
@@ -456,12 +453,15 @@ final class FaultInjector {
                 0,
                 60,
                 () -> world.command(new AdminCommand.Promote(group.name, other.name, false, 0, "operator", "now")));
-        schedule(61, 160, () -> {
-            for (SimMaster master : world.masters) {
-                world.network.cut(primary.name, master.name, false);
-                world.network.cut(master.name, primary.name, false);
-            }
-        });
+        schedule(61, 160, () -> cutFromMasters(primary));
+    }
+
+    /** Drops the packets between a server's host and the masters, in both directions. */
+    void cutFromMasters(SimServer server) {
+        for (SimMaster master : world.masters) {
+            world.network.cut(server.name, master.name, false);
+            world.network.cut(master.name, server.name, false);
+        }
     }
 
     /** Delays the masters' responses, so that they are still in flight when the primary is partitioned. */
@@ -585,10 +585,7 @@ final class FaultInjector {
                 }
             }
             schedule(5, 60, () -> {
-                for (SimMaster master : world.masters) {
-                    world.network.cut(candidate.name, master.name, false);
-                    world.network.cut(master.name, candidate.name, false);
-                }
+                cutFromMasters(candidate);
             });
             for (SimServer other : group.servers) {
                 if (other != candidate) {

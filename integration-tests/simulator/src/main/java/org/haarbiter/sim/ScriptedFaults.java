@@ -91,12 +91,12 @@ final class ScriptedFaults {
         world.eventQueue.log("scripted fault: " + script);
         switch (script) {
             case REDIS_PRIMARY_RESTARTS -> {
-                cutFromMasters(first);
-                cutFromMasters(second);
+                faults.cutFromMasters(first);
+                faults.cutFromMasters(second);
                 schedule(0, 1_500, () -> restart(primary));
             }
             case REDIS_REPLICA_RESTARTS -> {
-                cutFromMasters(second);
+                faults.cutFromMasters(second);
                 schedule(0, 1_500, () -> {
                     primary.crash("killed");
                     schedule(2_000, 4_000, () -> world.bootIfDown(primary));
@@ -146,13 +146,6 @@ final class ScriptedFaults {
     private void restart(SimServer server) {
         faults.kill(server);
         schedule(1, 100, () -> world.bootIfDown(server));
-    }
-
-    private void cutFromMasters(SimServer server) {
-        for (SimMaster master : world.masters) {
-            world.network.cut(server.name, master.name, false);
-            world.network.cut(master.name, server.name, false);
-        }
     }
 
     private void schedule(int fromMillis, int toMillis, Runnable action) {

@@ -11,6 +11,7 @@ import java.util.stream.LongStream;
 import org.haarbiter.sim.MutantRunner.Mutant;
 import org.haarbiter.sim.ScriptedFaults.Script;
 import org.haarbiter.sim.Simulation.ExtraFaults;
+import org.jspecify.annotations.Nullable;
 
 /** The mutants. If the simulator misses one, add richer faults instead of removing the mutant. */
 @SuppressWarnings("StringConcatToTextBlock") // each line matches a line of the mutated source
@@ -43,14 +44,24 @@ final class MutantCatalog {
         return new Mutant(description, file, List.of(original, replacement), range.firstSeed, 1, 500, invariant);
     }
 
-    /** A mutant that must break an invariant in one of the first seeds of a script. */
+    /** A mutant that must break any invariant in one of the first seeds of a script. */
     private static Mutant mutant(Script script, String description, String file, String original, String replacement) {
+        return mutant(script, description, null, file, original, replacement);
+    }
+
+    private static Mutant mutant(
+            Script script,
+            String description,
+            @Nullable String invariant,
+            String file,
+            String original,
+            String replacement) {
         long firstSeed = LongStream.iterate(SeedRange.SCRIPTED.firstSeed, seed -> seed + 1)
                 .filter(seed -> Script.of(seed) == script)
                 .findFirst()
                 .orElseThrow();
         return new Mutant(
-                description, file, List.of(original, replacement), firstSeed, Script.values().length, 200, null);
+                description, file, List.of(original, replacement), firstSeed, Script.values().length, 200, invariant);
     }
 
     /** A mutant that understates what a switch loses. */
@@ -317,6 +328,7 @@ final class MutantCatalog {
             mutant(
                     Script.BUSY_PRIMARY_LOSES_AGENT,
                     "a restarted agent does not fence a busy primary that has not responded yet",
+                    SPLIT_BRAIN,
                     agent("FencingPolicy"),
                     "ServerState.UNKNOWN && !writable)",
                     "ServerState.UNKNOWN && state.writableEpoch() == 0 && !state.enablingWrites())"),
@@ -525,6 +537,7 @@ final class MutantCatalog {
             mutant(
                     Script.HOLDER_IS_FENCED,
                     "a replica is marked out of sync although too few of the others have its writes",
+                    InvariantChecker.UNDER_REPLICATED,
                     master("rules/MembershipRules"),
                     "&& holders >= group.requiredAcks()",
                     "&& holders >= 0"),
