@@ -1,5 +1,7 @@
 package org.haarbiter.system;
 
+import java.io.IOException;
+import java.nio.file.Path;
 import org.haarbiter.testkit.ServerBinaries;
 import org.junit.jupiter.api.Assumptions;
 
@@ -10,6 +12,11 @@ public final class MysqlVersions {
     /** Returns MySQL 8.0, or skips the test. */
     public static ServerBinaries.Program assume80() {
         return ServerBinaries.mysql80().orElseGet(() -> skip("8.0", "HA_MYSQLD_80"));
+    }
+
+    /** Returns the directory in which MySQL 8.0 is installed, or skips the test. */
+    public static Path assumeHome80() throws IOException {
+        return assume80().path().toRealPath().resolve("../..").normalize();
     }
 
     /** Returns MySQL 8.4, or skips the test. */

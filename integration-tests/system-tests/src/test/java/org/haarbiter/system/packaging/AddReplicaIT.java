@@ -47,8 +47,7 @@ class AddReplicaIT {
     }
 
     private static String bindMysql80() throws IOException {
-        return "--bind-ro="
-                + MysqlVersions.assume80().path().toRealPath().resolve("../..").normalize() + ":/opt/mysql";
+        return "--bind-ro=" + MysqlVersions.assumeHome80() + ":/opt/mysql";
     }
 
     @Test

@@ -45,14 +45,7 @@ class ProtectRunningSqlGroupIT {
 
     @Test
     void mysql80() throws Exception {
-        execute(
-                "mysql",
-                "--bind-ro="
-                        + MysqlVersions.assume80()
-                                .path()
-                                .toRealPath()
-                                .resolve("../..")
-                                .normalize() + ":/opt/mysql");
+        execute("mysql", "--bind-ro=" + MysqlVersions.assumeHome80() + ":/opt/mysql");
     }
 
     private static void execute(String engine, String... options) throws Exception {

@@ -40,8 +40,7 @@ class RotatePasswordIT {
 
     @Test
     void mysql80() throws Exception {
-        Path home =
-                MysqlVersions.assume80().path().toRealPath().resolve("../..").normalize();
+        Path home = MysqlVersions.assumeHome80();
         new SqlRun("mysql").execute(Run::rotateAndRebuild, "--bind-ro=" + home + ":/opt/mysql");
     }
 
