@@ -101,12 +101,7 @@ class ProtectRunningSqlGroupIT {
             assertThat(hosts.next("hactl inspect", "Reader-pass-1", 8)).contains("sync_relay_log");
             hosts.next("ha-master init", "");
             join();
-            assertUnchanged(
-                    "settings while observed, except for the plugin that a join installs on MySQL",
-                    settings,
-                    serverSettings().stream()
-                            .filter(line -> !line.contains("auth_socket"))
-                            .toList());
+            assertUnchanged("settings while observed", settings, settingsOfJoinedServers());
             checkWrites("join", MAX_GAP_MILLIS);
 
             hosts.await(3, "hactl check | grep SOURCE_NOT_VERIFIED");
@@ -126,7 +121,7 @@ class ProtectRunningSqlGroupIT {
             hosts.assertCompleted();
             checkWrites("release", MAX_GAP_MILLIS);
             softly.assertThat(primary()).as("the original primary").isEqualTo(1);
-            assertUnchanged("settings after the release", settings, serverSettings());
+            assertUnchanged("settings after the release", settings, settingsOfJoinedServers());
 
             for (int n : TutorialHosts.ALL) {
                 System.out.println(run(n, "ha-agent leave"));
@@ -294,6 +289,13 @@ class ProtectRunningSqlGroupIT {
             return collect("mariadb -Ne \"SHOW GLOBAL VARIABLES WHERE Variable_name NOT IN (" + STATE_VARIABLES
                     + "); SHOW PLUGINS\"" + " && find /etc/mysql -type f -exec md5sum {} + && { " + REPLICA_STATUS
                     + "_SSL_ || true; }");
+        }
+
+        /** Omits the plugin that a join installs on MySQL, which stays until the leave. */
+        private List<String> settingsOfJoinedServers() throws Exception {
+            return serverSettings().stream()
+                    .filter(line -> !line.contains("auth_socket"))
+                    .toList();
         }
 
         /** Omits the replication account, which stays while replication uses it. */
