@@ -205,7 +205,7 @@ else
     fi
   done
   ! contains unit "${pending[@]}" || options+=(-Pthorough)
-  [[ ! ${pending[*]} =~ packages|replicas|restarts|tutorials ]] || options+=(-Ppackages)
+  [[ ! ${pending[*]} =~ packages|passwords|replicas|restarts|tutorials ]] || options+=(-Ppackages)
 fi
 for name in "${pending[@]}"; do
   rm -rf "${output:?}/$name"

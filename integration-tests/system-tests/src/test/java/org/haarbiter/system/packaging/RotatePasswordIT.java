@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The accounts of a joined group, and {@code hactl group rotate-password}, with the Debian packages while a client writes. */
-@Tag("tutorials")
+@Tag("passwords")
 class RotatePasswordIT {
     @Test
     void mariadb() throws Exception {
