@@ -359,7 +359,9 @@ class SqlAdoptionIT {
         Polling.await("the checks pass", TIMEOUT)
                 .untilAsserted(() -> assertThat(
                                 HactlRunner.capture(cluster, "check", group).out())
-                        .containsPattern(group + " +ok"));
+                        .containsPattern(group + " +(ok|warning)")
+                        // The test has a single master, which cannot survive its site.
+                        .doesNotContainPattern("warning (?!SITE_LOSS_NOT_SURVIVED)[A-Z_]{4}"));
         String longQueryTime = failed.queryAsRoot("SELECT @@global.long_query_time");
         // Without a commit in flight, so that the server can rejoin without a rebuild.
         try (Connection root = failed.connectAsRoot();
