@@ -277,9 +277,7 @@ final class OverloadScenario implements AutoCloseable {
             killPrimary(groups.get(next++ % groups.size()));
             runFor(pause);
         }
-        for (ChildProcess process : busyProcesses) {
-            process.close();
-        }
+        stopBusyProcesses();
     }
 
     /** Kills a group's primary, unless a server is already down or too few members are healthy for a failover. */
@@ -327,6 +325,18 @@ final class OverloadScenario implements AutoCloseable {
                     cluster.spec().workDir().resolve("work-" + busyProcesses.size() + ".log"));
             busyProcesses.add(process);
             process.start();
+        }
+    }
+
+    /** Also kills a compiler that a loop has started, which would go on writing into the work directory. */
+    private void stopBusyProcesses() throws IOException {
+        for (ChildProcess process : busyProcesses) {
+            if (process.isAlive()) {
+                process.freeze();
+                ProcessHandle.of(process.pid())
+                        .ifPresent(shell -> shell.descendants().forEach(ProcessHandle::destroyForcibly));
+            }
+            process.close();
         }
     }
 
@@ -504,9 +514,7 @@ final class OverloadScenario implements AutoCloseable {
         for (LoadedGroup group : groups) {
             group.workloads.forEach(WriteWorkload::close);
         }
-        for (ChildProcess process : busyProcesses) {
-            process.close();
-        }
+        stopBusyProcesses();
         for (SentinelProcess sentinel : sentinels) {
             sentinel.close();
         }
