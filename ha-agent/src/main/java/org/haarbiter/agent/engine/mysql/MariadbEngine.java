@@ -693,7 +693,8 @@ public final class MariadbEngine extends SqlEngine {
                     "rotating the binary log",
                     (replicasAttached ? "DO 0" : NEW_BINARY_LOG) + ";" + POSITIONS_SQL,
                     deadline);
-            awaitApplied(positions.get(1), request.targetPosition(), new ApplierStallDetector(), false, deadline);
+            awaitApplied(
+                    positions.get(1), request.targetPosition(), new ApplierStallDetector(), false, deadline, deadline);
         }
         if (isReceiving(status)) {
             enableWritesThenStop(request, leaseValid, deadline);
@@ -752,8 +753,8 @@ public final class MariadbEngine extends SqlEngine {
             throws EngineException {
         long halfDeadline = System.nanoTime() + (deadline - System.nanoTime()) / 2;
         try {
-            QueryResult reached =
-                    awaitApplied(positions, target, newSource ? repointStallDetector : null, newSource, halfDeadline);
+            QueryResult reached = awaitApplied(
+                    positions, target, newSource ? repointStallDetector : null, newSource, halfDeadline, deadline);
             if (!mayDiscard && !hasApplied(reached, target)) {
                 throw new EngineException(
                         "the applier is rebuilding a table, and is interrupted only once the new source is writable");
@@ -777,6 +778,7 @@ public final class MariadbEngine extends SqlEngine {
      *
      * @param positions a recent result of {@link #POSITIONS_SQL}
      * @param untilTableRebuild true to return early if the applier is rebuilding a table, which may take hours
+     * @param waitDeadline when to stop waiting. A query that has begun by then has until {@code deadline}, because a timeout would end the session
      * @return the current result of that query
      */
     private QueryResult awaitApplied(
@@ -784,6 +786,7 @@ public final class MariadbEngine extends SqlEngine {
             String target,
             @Nullable ApplierStallDetector stallDetector,
             boolean untilTableRebuild,
+            long waitDeadline,
             long deadline)
             throws EngineException {
         String operation = "applying everything up to " + target;
@@ -796,7 +799,7 @@ public final class MariadbEngine extends SqlEngine {
                 }
                 return positions;
             }
-            long remainingMillis = (deadline - System.nanoTime()) / 1_000_000;
+            long remainingMillis = (waitDeadline - System.nanoTime()) / 1_000_000;
             if (remainingMillis <= 0) {
                 throw new EngineException(operation + ": timed out; applied so far: " + positions.text(0, 0));
             }
