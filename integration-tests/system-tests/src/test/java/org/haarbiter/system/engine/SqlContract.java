@@ -350,7 +350,15 @@ abstract class SqlContract extends EngineContract<SqlServer> {
             statement.execute("UNLOCK TABLES");
         }
 
+        // An external change of the setting is reported at once, so that the agent reverts it.
+        replica.server.executeAsRoot(setting + "=0");
+        replica.await("the changed setting", obs -> !obs.sendsAcks());
+        replica.engine.follow(new FollowRequest(primary.server.address(), false), EngineNode.TIMEOUT);
+        primary.await("no sync replica", obs -> obs.syncReplicas() == 0);
+
         // As after an attempt that has changed the setting, but has not restarted the receiver.
+        replica.server.executeAsRoot(setting + "=1", "STOP REPLICA IO_THREAD", "START REPLICA IO_THREAD");
+        primary.await("a sync replica", obs -> obs.syncReplicas() == 1);
         replica.server.executeAsRoot(setting + "=0");
         assertThat(replica.probe().sendsAcks()).isTrue();
         replica.engine.follow(new FollowRequest(primary.server.address(), false), EngineNode.TIMEOUT);
