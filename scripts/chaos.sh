@@ -23,6 +23,8 @@ Needs root: each host is a network namespace. Timelines, and the logs of failed 
                              TARGET   primary, replica1 to replica3, leader, follower, site (the primary's), other-site
                                       or third-site
                              SECONDS  the time until the fault is healed; hold, until the group has recovered despite it; or never
+  --soak N                 Instead of random episodes, N pauses of 0.1 to 10 s, with a crash after every twentieth, by default in
+                           north,north,north. Prints what they cost. N is a multiple of 20; 200 take about half an hour.
   --query-timeout SECONDS  SQL clients cancel a slow statement with KILL QUERY (default: 1; 0 for never).
   --automatic-rebuilds     Use the rebuild policy automatic also for a group in one site.
 

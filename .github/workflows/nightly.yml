@@ -47,6 +47,16 @@ jobs:
       name: chaos-${{ matrix.engine }}
       command: scripts/chaos.sh --engine ${{ matrix.engine }} --minutes 30 --seed ${{ github.run_id }}
 
+  soak:
+    strategy:
+      fail-fast: false
+      matrix:
+        engine: [mysql, mariadb, redis]
+    uses: ./.github/workflows/run-tests.yml
+    with:
+      name: soak-${{ matrix.engine }}
+      command: scripts/chaos.sh --engine ${{ matrix.engine }} --soak 200 --seed ${{ github.run_id }}
+
   demo:
     uses: ./.github/workflows/run-tests.yml
     with:

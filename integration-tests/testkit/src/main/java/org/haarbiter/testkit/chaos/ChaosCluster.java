@@ -69,6 +69,13 @@ final class ChaosCluster implements AutoCloseable {
                 .allMatch(name -> lostHosts.contains(name) || host(name).isUp());
     }
 
+    /** The latest process of each server. */
+    List<Long> serverPids() {
+        return cluster.servers().group().servers().stream()
+                .map(server -> ((ChildServer) server).process().pid())
+                .toList();
+    }
+
     List<String> unexpectedExits() {
         return hosts.values().stream()
                 .flatMap(host -> host.unexpectedExits().stream())

@@ -37,6 +37,7 @@ import picocli.CommandLine.Option;
 public final class ChaosMain implements Callable<Integer> {
     private static final List<String> ENGINES = List.of("mysql", "mariadb", "redis");
     private static final int MAX_MINUTES = 24 * 60;
+    private static final int MAX_PAUSES = 10_000;
 
     /** After this many in a row, the machine or the build is broken. */
     private static final int MAX_ERRORS = 3;
@@ -59,6 +60,9 @@ public final class ChaosMain implements Callable<Integer> {
     @Option(names = "--episode")
     private List<String> givenEpisodes = new ArrayList<>();
 
+    @Option(names = "--soak")
+    private @Nullable Integer soakPauses;
+
     @Option(names = "--query-timeout")
     private @Nullable Integer givenQueryTimeoutSeconds;
 
@@ -66,6 +70,7 @@ public final class ChaosMain implements Callable<Integer> {
     private boolean automaticRebuilds;
 
     private final Map<String, Integer> verdicts = new TreeMap<>();
+    private @Nullable SoakPlan soak;
     private @Nullable ChaosCluster chaos;
     private Path workDir = Path.of("");
     private Path output = Path.of("");
@@ -98,7 +103,10 @@ public final class ChaosMain implements Callable<Integer> {
         for (int attempt = 2; Files.exists(output); attempt++) {
             output = parent.resolve(engine + "-" + seed + "." + attempt);
         }
-        System.out.println(engine + (givenEpisodes.isEmpty() ? ", seed " + seed + ", " + minutes + " min" : "")
+        System.out.println(engine
+                + (givenEpisodes.isEmpty()
+                        ? ", seed " + seed + ", " + (soak == null ? minutes + " min" : soakPauses + " pauses")
+                        : "")
                 + "; timelines and logs go to " + Files.createDirectory(output));
         try {
             while (plan.hasNext() && consecutiveErrors < MAX_ERRORS) {
@@ -106,6 +114,9 @@ public final class ChaosMain implements Callable<Integer> {
             }
         } finally {
             closeCluster();
+        }
+        if (soak != null) {
+            System.out.println(soak.table());
         }
         System.out.println("episodes by verdict: " + verdicts);
         System.out.println(verdicts.getOrDefault("ok", 0) + " passed, " + failed + " failed");
@@ -129,7 +140,8 @@ public final class ChaosMain implements Callable<Integer> {
         require(
                 !engine.equals("redis") || (givenQueryTimeoutSeconds == null && !automaticRebuilds),
                 "--query-timeout and --automatic-rebuilds need mysql or mariadb, got redis.");
-        List<Episode> given = givenEpisodes.stream().map(this::parse).toList();
+        List<Episode> given =
+                soakPauses == null ? givenEpisodes.stream().map(this::parse).toList() : planSoak(soakPauses);
         VirtualNetwork.unavailableReason().ifPresent(reason -> require(false, reason));
         long deadline = System.nanoTime() + Duration.ofMinutes(minutes).toNanos();
         return given.isEmpty()
@@ -137,6 +149,19 @@ public final class ChaosMain implements Callable<Integer> {
                         .takeWhile(next -> System.nanoTime() - deadline < 0)
                         .iterator()
                 : given.iterator();
+    }
+
+    private List<Episode> planSoak(int pauses) {
+        int round = SoakPlan.PAUSES_PER_ROUND;
+        require(
+                pauses >= round && pauses <= MAX_PAUSES && pauses % round == 0,
+                "--soak must be a multiple of " + round + " up to " + MAX_PAUSES + ", got " + pauses + ".");
+        require(givenEpisodes.isEmpty(), "--soak chooses its own episodes, so it excludes --episode.");
+        soak = new SoakPlan(engine.equals("redis"));
+        List<String> layout = sites.isEmpty() ? List.of("north", "north", "north") : sites;
+        return SoakPlan.faults(seed, pauses / round).stream()
+                .map(fault -> new Episode(layout, List.of(fault)))
+                .toList();
     }
 
     private int queryTimeoutSeconds() {
@@ -171,7 +196,8 @@ public final class ChaosMain implements Callable<Integer> {
                     leaders.isEmpty() ? null : leaders.get((episodes - 1) % leaders.size()),
                     automaticRebuilds
                             || engine.equals("redis")
-                            || episode.sites().stream().distinct().count() > 1);
+                            || episode.sites().stream().distinct().count() > 1,
+                    soak);
             layout = runner.layoutOptions();
             result = runner.run(episodes * SiteClients.IDS_PER_RUN, queryTimeoutSeconds());
             consecutiveErrors = 0;

@@ -22,6 +22,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.EventView;
 import org.haarbiter.common.api.GroupView;
@@ -59,6 +60,9 @@ final class EpisodeRunner {
     /** Longer than a lease, during which a doomed primary still writes and a stale report still looks healthy. */
     private static final Duration SETTLING_TIME = Duration.ofSeconds(4);
 
+    /** A pause is over when it is healed, so the soak test waits only until the reports from before it are stale. */
+    private static final Duration SOAK_SETTLING_TIME = Duration.ofMillis(1_500);
+
     /** After this time without a new fault, the group has adapted to the earlier ones. */
     private static final long INCIDENT_GAP_MILLIS = 30_000;
 
@@ -72,6 +76,7 @@ final class EpisodeRunner {
     private final TestCluster cluster;
     private final List<ScheduledFault> faults;
     private final boolean automaticRebuilds;
+    private final @Nullable SoakPlan soak;
     private final GroupView before;
     private final Map<String, GroupForecast> forecasts = new TreeMap<>();
     private final EpisodeRoles roles;
@@ -105,17 +110,44 @@ final class EpisodeRunner {
             String timeline,
             boolean reusable) {}
 
-    /** Waits until the group is healthy, and records its roles and guarantees. {@code leader} is null to accept any. */
-    EpisodeRunner(ChaosCluster chaos, List<ScheduledFault> faults, @Nullable String leader, boolean automaticRebuilds)
+    /**
+     * What an episode has cost the clients and the servers.
+     *
+     * @param outageMillis the longest time without an acknowledged write
+     * @param switched true if another member became the primary
+     * @param restarted true if a server was restarted
+     */
+    record Cost(
+            double outageMillis,
+            int lostWrites,
+            boolean switched,
+            boolean restarted,
+            boolean rebuilt,
+            boolean startedCooldown) {}
+
+    /**
+     * Waits until the group is healthy, and records its roles and guarantees.
+     *
+     * @param leader null to accept any
+     * @param soak the soak test, whose episodes have one fault each; null for an independent episode
+     */
+    EpisodeRunner(
+            ChaosCluster chaos,
+            List<ScheduledFault> faults,
+            @Nullable String leader,
+            boolean automaticRebuilds,
+            @Nullable SoakPlan soak)
             throws IOException {
         this.chaos = chaos;
         this.cluster = chaos.cluster();
         this.faults = faults;
         this.automaticRebuilds = automaticRebuilds;
+        this.soak = soak;
         cluster.api().await(TestCluster.GROUP, "is redundant", START_TIMEOUT, this::isRedundant);
-        // Episodes stand for independent incidents, but the cooldown would double with each. This is rejected if there
-        // is none.
-        cluster.api().tryCommand(new AdminCommand.Ack(TestCluster.GROUP, "chaos", "a new episode"));
+        if (soak == null) {
+            // The cooldown would double with each episode. This is rejected if there is none.
+            cluster.api().tryCommand(new AdminCommand.Ack(TestCluster.GROUP, "chaos", "a new episode"));
+        }
         if (leader != null) {
             cluster.masters().transferLeadership(leader, START_TIMEOUT);
         }
@@ -158,6 +190,7 @@ final class EpisodeRunner {
     Result run(long firstId, int queryTimeoutSeconds) throws IOException, InterruptedException, ExecutionException {
         SharedCounter counter = SharedCounter.create(cluster.database(before.primary()), firstId);
         SiteClients clients = SiteClients.startApplications(cluster, firstId, counter, queryTimeoutSeconds);
+        List<Long> serverPids = chaos.serverPids();
         double outageMillis;
         try (clients) {
             clients.awaitMoreWrites(WARM_UP_WRITES, START_TIMEOUT);
@@ -190,6 +223,17 @@ final class EpisodeRunner {
         // Without a leader, the sequence of primaries is unknown.
         addFirst(Kind.TWO_WRITERS, after == null ? List.of() : RunVerifier.twoWriters(history));
         addFirst(Kind.STALE_READ, verifier.staleReads(history));
+        if (soak != null && after != null) {
+            violations.addAll(soak.record(
+                    faults.get(0),
+                    new Cost(
+                            outageMillis,
+                            history.lost().size(),
+                            switches.stream().anyMatch(view -> !view.to().equals(before.primary())),
+                            !chaos.serverPids().equals(serverPids),
+                            events().anyMatch(event -> event.kind().equals("rebuild-started")),
+                            isCoolingDown(after) && !isCoolingDown(before))));
+        }
         violations.sort(Comparator.comparing(Violation::kind));
         return new Result(
                 violations,
@@ -215,11 +259,18 @@ final class EpisodeRunner {
                 violations.isEmpty() && faults.stream().noneMatch(ScheduledFault::isPermanent));
     }
 
-    /** The audit log's events other than switches, oldest first, with their time in the episode. */
+    private static boolean isCoolingDown(GroupView group) {
+        return group.problems().stream().anyMatch(problem -> problem.code() == ProblemCode.FAILOVER_COOLDOWN);
+    }
+
+    /** The audit log's events of this episode, other than switches. */
+    private Stream<EventView> events() {
+        return cluster.api().events().stream().filter(event -> event.timestampMillis() >= timeline.startMillis());
+    }
+
+    /** The events, oldest first, with their time in the episode. */
     private String decisions() {
-        return cluster.api().events().stream()
-                .filter(event -> event.timestampMillis() >= timeline.startMillis())
-                .sorted(Comparator.comparingLong(EventView::timestampMillis))
+        return events().sorted(Comparator.comparingLong(EventView::timestampMillis))
                 .map(event -> String.format(
                         Locale.ROOT,
                         "%5.1f s  %s",
@@ -392,8 +443,8 @@ final class EpisodeRunner {
         unhealed.clear();
     }
 
-    private static boolean writesResume(SiteClients clients, Duration timeout) {
-        long nanos = System.nanoTime() + SETTLING_TIME.toNanos();
+    private boolean writesResume(SiteClients clients, Duration timeout) {
+        long nanos = System.nanoTime() + (soak == null ? SETTLING_TIME : SOAK_SETTLING_TIME).toNanos();
         return Polling.becomesTrue(timeout, POLL_INTERVAL, () -> clients.wroteThroughDnsSince(nanos));
     }
 

@@ -14,6 +14,8 @@ record Violation(Kind kind, String message) {
         MISPREDICTED,
         STUCK,
         DEGRADED,
+        REBUILT,
+        DELAYED,
         CRASHED,
         ERROR
     }
