@@ -24,6 +24,7 @@ import org.haarbiter.common.model.PeerLeaseResponse;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.RoleGoal;
+import org.haarbiter.common.model.ServerKill;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.TargetRole;
 import org.jspecify.annotations.Nullable;
@@ -75,6 +76,7 @@ public final class AgentCore {
     private boolean stopping;
     private long watchdogLeaseMillis;
     private String logTruncation = "";
+    private List<ServerKill> kills = List.of();
     private @Nullable String rebuildProgress;
 
     /**
@@ -306,6 +308,11 @@ public final class AgentCore {
     /** Records what a truncation of the server's log removed; empty for nothing. The message is for the audit log. */
     public void recordLogTruncation(String message) {
         logTruncation = message;
+    }
+
+    /** Sets the latest kills of the server, oldest first. They are for the audit log. */
+    public void setKills(List<ServerKill> latest) {
+        kills = latest;
     }
 
     /** Sets the description of the running rebuild's progress, for operators; null for none. */
@@ -706,7 +713,8 @@ public final class AgentCore {
                         stopping ? 0 : lease.desiredMillis(watchdogLeaseMillis, clock.nanos()),
                         prober.unreachableEpoch(),
                         failure == null ? "" : failure.message(),
-                        reconciler.acksDisabled(server, currentGoal)),
+                        reconciler.acksDisabled(server, currentGoal),
+                        kills),
                 host.watchdog(),
                 server.node(),
                 host.usage(),

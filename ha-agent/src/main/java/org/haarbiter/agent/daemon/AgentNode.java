@@ -94,6 +94,7 @@ public final class AgentNode implements AutoCloseable {
     private final int heartbeatIntervalMillis;
     private final LeaseHandoverFile leaseHandover;
     private final CompletenessFile completenessFile;
+    private final KillFile killFile;
     private final AgentLoop loop;
     private final @Nullable VirtualIpHolder virtualIps;
     private final ConnectivityChecker connectivityChecker;
@@ -203,6 +204,9 @@ public final class AgentNode implements AutoCloseable {
         this.preparation = new PreparationRunner(engine::preparer, this::onSourceMoved, stateDirectory, Ticker.SYSTEM);
         this.leaseHandover = new LeaseHandoverFile(stateDirectory);
         this.completenessFile = new CompletenessFile(stateDirectory);
+        this.killFile = new KillFile(stateDirectory);
+        killFile.load();
+        engine.onKill(reason -> killFile.record(System.currentTimeMillis(), reason));
         long handedOverNanos = leaseHandover.consume(TimeUnit.MILLISECONDS.toNanos(timing.leaseMillis()));
         long now = Ticker.SYSTEM.nanos();
         this.epochWriter = Executors.newSingleThreadExecutor(DaemonThreads.factory("agent-epoch"));
@@ -543,6 +547,7 @@ public final class AgentNode implements AutoCloseable {
         }
         WatchdogStatus protection = watchdog.status();
         core.setWatchdogLeaseMillis((long) protection.withinMillis() + heartbeatIntervalMillis);
+        core.setKills(killFile.kills());
         List<Problem> blockers = new ArrayList<>();
         List<Problem> problems = daemonProblems();
         if (virtualIps != null) {
@@ -735,6 +740,7 @@ public final class AgentNode implements AutoCloseable {
         adoptionWriter.shutdownNow();
         startHookWorker.shutdownNow();
         engine.close();
+        killFile.awaitWritten();
         stateProbe.close();
     }
 }

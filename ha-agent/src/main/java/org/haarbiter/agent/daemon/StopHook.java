@@ -59,12 +59,15 @@ final class StopHook {
             LOG.info("leaving the server unchanged: its member was never adopted");
             return true;
         }
+        KillFile kills = new KillFile(settings.stateDirectory());
+        engine.onKill(reason -> kills.record(System.currentTimeMillis(), "its agent had failed, and " + reason));
         boolean safe = fence(
                 engine,
                 Duration.ofMillis(settings.timing().probeTimeoutMillis()),
                 Duration.ofMillis(settings.timing().fenceBudgetMillis()),
                 timeout);
         VirtualIpHolder.removeLeftovers(settings);
+        kills.awaitWritten();
         return safe;
     }
 

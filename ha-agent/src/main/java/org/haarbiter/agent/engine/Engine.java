@@ -4,6 +4,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 import org.haarbiter.common.model.ConnectivityFailure;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.ResourceUsage;
@@ -42,6 +43,12 @@ public interface Engine extends AutoCloseable {
      * its exit. Called once, before the first {@link #observe}.
      */
     void onExit(ExitListener listener);
+
+    /**
+     * Registers a listener that gets the reason whenever this engine has killed the server's process. It is called on the
+     * killing thread, and must not block.
+     */
+    default void onKill(Consumer<String> listener) {}
 
     /**
      * The path of the server's data directory as seen by the agent; null if the agent keeps no files there.

@@ -2,6 +2,7 @@ package org.haarbiter.agent.process;
 
 import java.io.IOException;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.ExitListener;
 import org.haarbiter.common.model.HostPort;
@@ -27,6 +28,7 @@ public final class ExitHandler implements AutoCloseable {
     private final Thread resetThread;
     private volatile @Nullable ServerProcess watched;
     private volatile @Nullable ExitListener listener;
+    private volatile Consumer<String> killListener = reason -> {};
     private volatile boolean resetPending;
     private volatile boolean closed;
 
@@ -48,6 +50,11 @@ public final class ExitHandler implements AutoCloseable {
     /** See {@link org.haarbiter.agent.engine.Engine#onExit}. */
     public void onExit(ExitListener exitListener) {
         listener = exitListener;
+    }
+
+    /** See {@link org.haarbiter.agent.engine.Engine#onKill}. */
+    public void onKill(Consumer<String> newListener) {
+        killListener = newListener;
     }
 
     /** Watches this process from now on, and closes the previous one. */
@@ -104,14 +111,19 @@ public final class ExitHandler implements AutoCloseable {
     /**
      * Kills the process, and waits until the kernel shows that it can execute no further instruction.
      *
+     * @param reason why, as a clause for the masters' audit log
      * @throws EngineException if it cannot be killed, or is not shown as exiting within a second
      */
     public void kill(ServerProcess target, String reason) throws EngineException {
+        boolean alive = target.pollExit() == null;
         LOG.warn("killing the server, process {}: {}", target.pid(), reason);
         try {
             target.kill();
         } catch (IOException e) {
             throw new EngineException(String.valueOf(e.getMessage()), e);
+        }
+        if (alive) {
+            killListener.accept(reason);
         }
         long deadline = System.nanoTime() + KILL_TIMEOUT_NANOS;
         while (target.pollExit() == null) {

@@ -1,5 +1,7 @@
 package org.haarbiter.common.model;
 
+import java.util.List;
+
 /**
  * The state of an agent itself, as opposed to its server's.
  *
@@ -9,10 +11,26 @@ package org.haarbiter.common.model;
  *     responds or is not probed
  * @param commandFailure why the agent's last command to the server failed, as a sentence; empty if it did not
  * @param acksDisabled true if the server replicates without acks, as the goal with this stamp says
+ * @param kills the latest kills of the server, oldest first
  */
 public record AgentStatus(
         EpochStamp stamp,
         long requestedLeaseMillis,
         long primaryUnreachableEpoch,
         String commandFailure,
-        boolean acksDisabled) {}
+        boolean acksDisabled,
+        List<ServerKill> kills) {
+    public AgentStatus {
+        kills = List.copyOf(kills);
+    }
+
+    /** The status of an agent that has never killed its server. */
+    public AgentStatus(
+            EpochStamp stamp,
+            long requestedLeaseMillis,
+            long primaryUnreachableEpoch,
+            String commandFailure,
+            boolean acksDisabled) {
+        this(stamp, requestedLeaseMillis, primaryUnreachableEpoch, commandFailure, acksDisabled, List.of());
+    }
+}

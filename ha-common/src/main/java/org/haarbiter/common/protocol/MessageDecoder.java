@@ -39,6 +39,7 @@ import org.haarbiter.common.model.RoleGoal;
 import org.haarbiter.common.model.ServerChange;
 import org.haarbiter.common.model.ServerChange.Method;
 import org.haarbiter.common.model.ServerChange.Purpose;
+import org.haarbiter.common.model.ServerKill;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ServerStatus;
 import org.haarbiter.common.model.Severity;
@@ -448,7 +449,22 @@ public final class MessageDecoder {
                         "report.agent_status.command_failure",
                         message.getCommandFailure(),
                         WireLimits.MAX_PROBLEM_TEXT),
-                message.getAcksDisabled());
+                message.getAcksDisabled(),
+                kills(message.getKillsList()));
+    }
+
+    private static List<ServerKill> kills(List<ServerKillMessage> messages) throws WireException {
+        if (messages.size() > ServerKill.MAX_REPORTED) {
+            throw new WireException("report.agent_status.kills: " + messages.size() + " entries (must be at most "
+                    + ServerKill.MAX_REPORTED + ")");
+        }
+        List<ServerKill> kills = new ArrayList<>();
+        for (ServerKillMessage kill : messages) {
+            kills.add(new ServerKill(
+                    nonNegative("report.agent_status.kills.at_millis", kill.getAtMillis()),
+                    bounded("report.agent_status.kills.reason", kill.getReason(), WireLimits.MAX_PROBLEM_TEXT)));
+        }
+        return kills;
     }
 
     private static EpochStamp stamp(String field, EpochStampMessage message) throws WireException {

@@ -28,6 +28,7 @@ import org.haarbiter.common.model.ResourceUsage;
 import org.haarbiter.common.model.RoleGoal;
 import org.haarbiter.common.model.Roster;
 import org.haarbiter.common.model.ServerChange;
+import org.haarbiter.common.model.ServerKill;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.Severity;
 import org.haarbiter.common.model.ShardStatus;
@@ -186,7 +187,15 @@ public final class MessageEncoder {
                 .setRequestedLeaseMillis(status.requestedLeaseMillis())
                 .setPrimaryUnreachableEpoch(status.primaryUnreachableEpoch())
                 .setAcksDisabled(status.acksDisabled())
+                .addAllKills(status.kills().stream().map(MessageEncoder::encode).toList())
                 .setCommandFailure(TextSanitizer.truncate(status.commandFailure(), WireLimits.MAX_PROBLEM_TEXT))
+                .build();
+    }
+
+    private static ServerKillMessage encode(ServerKill kill) {
+        return ServerKillMessage.newBuilder()
+                .setAtMillis(kill.atMillis())
+                .setReason(TextSanitizer.truncate(kill.reason(), WireLimits.MAX_PROBLEM_TEXT))
                 .build();
     }
 

@@ -35,6 +35,7 @@ import org.haarbiter.common.model.RoleGoal;
 import org.haarbiter.common.model.ServerChange;
 import org.haarbiter.common.model.ServerChange.Method;
 import org.haarbiter.common.model.ServerChange.Purpose;
+import org.haarbiter.common.model.ServerKill;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ServerStatus;
 import org.haarbiter.common.model.Severity;
@@ -107,7 +108,13 @@ public final class RandomMessages {
                         pick(DataContents.values())),
                 random.nextInt(200),
                 new PeerLeaseStatus(orNull(hostPort()), names(), count(), random.nextBoolean(), count() - 1),
-                new AgentStatus(stamp(), count(), count(), text(200), random.nextBoolean()),
+                new AgentStatus(
+                        stamp(),
+                        count(),
+                        count(),
+                        text(200),
+                        random.nextBoolean(),
+                        random.nextBoolean() ? List.of() : List.of(new ServerKill(count(), text(200)))),
                 new WatchdogStatus(pick(WatchdogStatus.Kind.values()), random.nextInt(100_000)),
                 kind.streamed() ? orNull(node()) : null,
                 random.nextBoolean()

@@ -82,6 +82,7 @@ final class GroupTracker {
     private final HighWaterMarks highWaterMarks;
     private final SwitchTimes switchTimes = new SwitchTimes();
     private final RejoinBackoff rejoinBackoff = new RejoinBackoff();
+    private final KillTracker kills = new KillTracker();
 
     /** The IP addresses of the members' host names, as resolved in this term. */
     private final TreeMap<String, SortedSet<String>> resolvedHosts = new TreeMap<>();
@@ -206,6 +207,8 @@ final class GroupTracker {
             return null;
         }
         if (!report.serverReached()) {
+            // The stop hook may have killed the server before this agent started.
+            recordKills(report, arrivedNanos);
             unconnected.recordHeartbeat(heartbeat, arrivedNanos);
             epochs.record(heartbeat, arrivedNanos, heartbeatTimeoutNanos);
             backoff.reset();
@@ -228,6 +231,7 @@ final class GroupTracker {
         if (epochs.record(heartbeat, arrivedNanos, heartbeatTimeoutNanos)) {
             backoff.reset();
         }
+        recordKills(report, arrivedNanos);
         boolean sameSession = heartbeatFilter.isCurrentSession(heartbeat);
         long probedNanos = heartbeatFilter.recordHeartbeat(heartbeat, arrivedNanos);
         Group group = adopted;
@@ -262,6 +266,12 @@ final class GroupTracker {
                     .withSubject(report.member());
         }
         return null;
+    }
+
+    private void recordKills(MemberReport report, long arrivedNanos) {
+        if (adopted != null && kills.record(adopted, report, arrivedNanos)) {
+            backoff.reset();
+        }
     }
 
     /**
@@ -511,6 +521,7 @@ final class GroupTracker {
     boolean onApplied(Group group, long nowNanos) {
         Group previous = adopted;
         adopted = group;
+        kills.onApplied(group);
         if (previous == null && epochs.hasForeignAgent(group)) {
             // A restarted master receives heartbeats before it has applied its log. The group's own agents will report
             // again.
@@ -739,7 +750,8 @@ final class GroupTracker {
                         ? switchTimes.durationsUntil(writableNanos)
                         : switchTimes.durations(),
                 writeAvailability.detection(nowNanos),
-                unaccepted.addresses());
+                unaccepted.addresses(),
+                kills.unlogged());
     }
 
     /** See {@link Arbiter#goal}. */

@@ -1,5 +1,6 @@
 package org.haarbiter.master.scenario;
 
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.TreeMap;
@@ -29,6 +30,7 @@ import org.haarbiter.common.model.ReplicationStatus;
 import org.haarbiter.common.model.RoleGoal;
 import org.haarbiter.common.model.ServerChange;
 import org.haarbiter.common.model.ServerChange.Method;
+import org.haarbiter.common.model.ServerKill;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ServerStatus;
 import org.haarbiter.common.model.Severity;
@@ -48,7 +50,7 @@ final class ScenarioAgent {
                     + " probed, receiving, applying, source-last-seen, primary-unreachable-epoch, requested-lease, lag, received, applied, sealed-epoch, fenced-epoch,"
                     + " accepted-epoch, writable-epoch, sync-replicas, connections, required-acks, commit-wait, waiting, cancelled, problem-code,"
                     + " history-complete, peer-listener, persisted-epoch, has-stamp, foreign-epoch, peer-lease-granted,"
-                    + " data, errant, blocker, blocker-code, virtual-ip, unsupported, disk-full, warning, info, unreachable, denied, purged,"
+                    + " killed, data, errant, blocker, blocker-code, virtual-ip, unsupported, disk-full, warning, info, unreachable, denied, purged,"
                     + " elected-term, nodes, config-epoch, migrating, primaries, peer-lease-requested, electable, changes, task-error, source-resolves-to, round-trip, priority";
 
     private final String group;
@@ -86,6 +88,7 @@ final class ScenarioAgent {
     private long sourceLastSeenMillis = -1;
     private long primaryUnreachableEpoch;
     private boolean acksDisabled;
+    private final List<ServerKill> kills = new ArrayList<>();
     private long requestedLeaseMillis;
     private boolean sourceLost;
     private long lagMillis;
@@ -323,6 +326,7 @@ final class ScenarioAgent {
             case "peer-lease-granted" -> leaseGranted = line.yesOrNo(value, setting);
             case "data" ->
                 validity = DataValidity.valueOf(value.toUpperCase(Locale.ROOT).replace('-', '_'));
+            case "killed" -> kills.add(new ServerKill(kills.size() + 1, value.replace('_', ' ')));
             case "errant" -> errantTransactions = value.replace('_', ' ');
             case "blocker" -> blockers = problems(Severity.WARNING, value);
             case "blocker-code" -> blockers = List.of(Problem.critical(ProblemCode.valueOf(value), "A blocker.", ""));
@@ -553,7 +557,8 @@ final class ScenarioAgent {
                                 reports(ProblemCode.AGENT_COMMAND_FAILED)
                                         ? problems.get(0).message()
                                         : "",
-                                acksDisabled),
+                                acksDisabled,
+                                kills),
                         WatchdogStatus.NONE,
                         node(),
                         List.of(),

@@ -4,6 +4,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.EngineCapabilities;
 import org.haarbiter.agent.engine.EngineException;
@@ -74,6 +75,11 @@ public final class ElasticsearchEngine implements Engine {
     @Override
     public Observation observe(Duration timeout) {
         return probe.monitor().observe(deadline(timeout));
+    }
+
+    @Override
+    public void onKill(Consumer<String> killListener) {
+        exitHandler.onKill(killListener);
     }
 
     @Override

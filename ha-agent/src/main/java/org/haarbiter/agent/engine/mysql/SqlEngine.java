@@ -5,6 +5,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.EngineCapabilities;
 import org.haarbiter.agent.engine.EngineException;
@@ -280,6 +281,11 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
         if (originals.beforeChange()) {
             housekeeper.wakeUp();
         }
+    }
+
+    @Override
+    public final void onKill(Consumer<String> killListener) {
+        local.exitHandler().onKill(killListener);
     }
 
     @Override

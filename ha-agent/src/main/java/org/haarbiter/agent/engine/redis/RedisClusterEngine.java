@@ -10,6 +10,7 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.EngineCapabilities;
 import org.haarbiter.agent.engine.EngineException;
@@ -142,6 +143,11 @@ public final class RedisClusterEngine implements Engine {
         Observation observation = probe.monitor().observe(System.nanoTime() + timeout.toNanos());
         connections.changeLog().writeDue();
         return observation;
+    }
+
+    @Override
+    public void onKill(Consumer<String> killListener) {
+        exitHandler.onKill(killListener);
     }
 
     @Override

@@ -9,6 +9,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.EngineCapabilities;
 import org.haarbiter.agent.engine.EngineException;
@@ -155,6 +156,11 @@ public final class RedisEngine implements Engine {
     }
 
     // Lifecycle.
+
+    @Override
+    public void onKill(Consumer<String> killListener) {
+        exitHandler.onKill(killListener);
+    }
 
     @Override
     public void onExit(ExitListener exitListener) {

@@ -157,7 +157,8 @@ final class RedisFence {
             }
         } while (gracePeriod.remainingNanos() > 0);
         writability.throwIfFenced(reason);
-        exitHandler.kill(target.process(), reason);
+        exitHandler.kill(
+                target.process(), "it could not be fenced before another member may become writable: " + reason);
         return false;
     }
 

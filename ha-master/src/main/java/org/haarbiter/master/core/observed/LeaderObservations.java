@@ -3,6 +3,7 @@ package org.haarbiter.master.core.observed;
 import java.util.SortedMap;
 import java.util.SortedSet;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.ServerKill;
 import org.haarbiter.master.core.state.Detection;
 import org.jspecify.annotations.Nullable;
 
@@ -29,6 +30,7 @@ import org.jspecify.annotations.Nullable;
  * @param phaseMicros the durations of the current switch's phases so far, for the log
  * @param detection how long the primary has not served writes, for the log entry of a failover that starts now
  * @param unaccepted the server address of each agent that is ignored until an admin accepts its name
+ * @param unloggedKills the oldest kill of its server that each agent has reported and the log lacks, by agent name
  */
 public record LeaderObservations(
         SortedMap<String, Long> leaseGrantedNanos,
@@ -45,4 +47,5 @@ public record LeaderObservations(
         SortedMap<String, Long> nextRejoinNanos,
         SortedMap<String, Long> phaseMicros,
         Detection detection,
-        SortedMap<String, HostPort> unaccepted) {}
+        SortedMap<String, HostPort> unaccepted,
+        SortedMap<String, ServerKill> unloggedKills) {}

@@ -23,6 +23,7 @@ import org.haarbiter.master.core.rules.Verdict.Fire;
 import org.haarbiter.master.core.state.ConsecutiveFailovers;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.GroupTombstone;
+import org.haarbiter.master.core.state.LoggedKills;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.MemberEntries.GroupAdopted;
 import org.haarbiter.master.core.state.MembershipHistory;
@@ -424,7 +425,8 @@ public final class AdoptionCheck {
                 new Phase.Steady(),
                 members,
                 new Group.Maintenance(null, new TreeMap<>(), OperatorOverrides.NONE),
-                new Group.History(ConsecutiveFailovers.NONE, WriterHistory.UNKNOWN, MembershipHistory.NONE),
+                new Group.History(
+                        ConsecutiveFailovers.NONE, WriterHistory.UNKNOWN, MembershipHistory.NONE, LoggedKills.NONE),
                 new Group.DnsState(new TreeMap<>(), ServingMembers.ofAll(members.navigableKeySet()), 0),
                 PendingHooks.NONE,
                 null);

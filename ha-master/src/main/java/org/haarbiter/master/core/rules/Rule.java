@@ -43,6 +43,9 @@ public enum Rule {
             "When a MariaDB primary has completed commits without an ack, because a client cancelled one, the log records its position; only a member that has this position is promoted.",
             Scope.NOT_SHARDS,
             CancelledCommitsRule::check),
+    SERVER_KILLED(
+            "When an agent, its stop hook or its watchdog has killed a server, the audit log records the reason.",
+            ServerKillRule::check),
     SHARD_ELECTED(
             "When Redis Cluster has promoted a member of a shard, or the shard's primary is back, the log records it. Without leases a shard is never fenced, and its primary is not replaced for being hung or unreachable.",
             ShardRules::checkElected),

@@ -127,9 +127,13 @@ public record Group(
      * @param consecutiveFailovers the group's consecutive automatic failovers
      * @param writerHistory the servers that may have written the group's history
      * @param membership the group's adoption and its removed members
+     * @param kills the kills of its servers that the audit log has
      */
     public record History(
-            ConsecutiveFailovers consecutiveFailovers, WriterHistory writerHistory, MembershipHistory membership) {}
+            ConsecutiveFailovers consecutiveFailovers,
+            WriterHistory writerHistory,
+            MembershipHistory membership,
+            LoggedKills kills) {}
 
     public String primary() {
         return primaryTerm.primary();
@@ -592,6 +596,10 @@ public record Group(
 
     Group withConsecutiveFailovers(ConsecutiveFailovers failovers) {
         return with(builder -> builder.consecutiveFailovers = failovers);
+    }
+
+    Group withLoggedKill(String agent, long atMillis) {
+        return with(builder -> builder.kills = history.kills().with(agent, atMillis));
     }
 
     Group withTrafficClass(String className, TrafficClass trafficClass) {

@@ -31,6 +31,7 @@ final class GroupBuilder {
     WriterHistory writerHistory;
     PendingHooks pendingHooks;
     MembershipHistory membership;
+    LoggedKills kills;
 
     @Nullable
     UnfinishedSwitch unfinishedSwitch;
@@ -58,6 +59,7 @@ final class GroupBuilder {
         this.writerHistory = original.history().writerHistory();
         this.pendingHooks = original.pendingHooks();
         this.unfinishedSwitch = original.unfinishedSwitch();
+        this.kills = original.history().kills();
         this.membership = original.history().membership();
     }
 
@@ -73,7 +75,7 @@ final class GroupBuilder {
                 phase,
                 members,
                 new Group.Maintenance(pause, downtimes, overrides),
-                new Group.History(consecutiveFailovers, writerHistory, membership),
+                new Group.History(consecutiveFailovers, writerHistory, membership, kills),
                 new Group.DnsState(classes, serving, publishedEpoch),
                 pendingHooks,
                 unfinishedSwitch);

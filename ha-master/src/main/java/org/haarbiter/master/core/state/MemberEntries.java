@@ -4,6 +4,7 @@ import static org.haarbiter.master.core.state.Entries.details;
 import static org.haarbiter.master.core.state.Entries.event;
 import static org.haarbiter.master.core.state.Entries.steadyGroup;
 
+import java.time.Instant;
 import java.util.Collections;
 import java.util.Map;
 import java.util.SortedMap;
@@ -130,7 +131,10 @@ public final class MemberEntries {
                                     new TreeSet<>(),
                                     new TreeSet<>(),
                                     false,
-                                    Revisions.NONE)),
+                                    Revisions.NONE),
+                            outdated == null
+                                    ? LoggedKills.NONE
+                                    : outdated.history().kills()),
                     new Group.DnsState(
                             classes,
                             ServingMembers.ofAll(new TreeSet<>(members.keySet())),
@@ -286,6 +290,30 @@ public final class MemberEntries {
             return GroupChange.of(
                     current.withSecretId(secretId),
                     "all members have stamps that are signed with the masters' new secret");
+        }
+    }
+
+    /**
+     * An agent has killed its server. Applies in any phase.
+     *
+     * @param agent see {@link org.haarbiter.common.model.MemberReport#agentName}
+     * @param atMillis see {@link org.haarbiter.common.model.ServerKill#atMillis}
+     */
+    @LogEntry.Kind("server-killed")
+    public record ServerKilled(String group, String agent, long atMillis, String reason, long timestampMillis)
+            implements OfGroup {
+        @Override
+        public @Nullable GroupChange change(Group current, ClusterState state, long index) {
+            return current.history().kills().includes(agent, atMillis)
+                    ? null
+                    : GroupChange.of(
+                                    current.withLoggedKill(agent, atMillis),
+                                    "the server of " + agent + " was killed: " + reason,
+                                    "member",
+                                    agent,
+                                    "killed_at",
+                                    Instant.ofEpochMilli(atMillis).toString())
+                            .by("agent " + agent);
         }
     }
 

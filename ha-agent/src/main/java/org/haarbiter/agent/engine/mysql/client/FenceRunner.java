@@ -143,7 +143,7 @@ public final class FenceRunner implements AutoCloseable {
      */
     public void killUnlessFenced(ServerProcess target, String reason) throws EngineException {
         local.monitor().writability().throwIfFenced(reason);
-        local.kill(target, reason);
+        local.kill(target, "it could not be fenced before another member may become writable: " + reason);
     }
 
     /**

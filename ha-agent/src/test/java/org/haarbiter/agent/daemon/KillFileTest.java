@@ -1,0 +1,27 @@
+package org.haarbiter.agent.daemon;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.nio.file.Path;
+import org.haarbiter.common.model.ServerKill;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class KillFileTest {
+    @Test
+    void nextAgentReportsLatestKillsInOrderAlthoughClockWentBack(@TempDir Path directory) {
+        for (int kill = 1; kill <= 5; kill++) {
+            KillFile stopHook = new KillFile(directory);
+            stopHook.record(5_000 - kill, "kill " + kill);
+            stopHook.awaitWritten();
+        }
+        KillFile agent = new KillFile(directory);
+        agent.load();
+        assertThat(agent.kills())
+                .containsExactly(
+                        new ServerKill(5_000, "kill 2"),
+                        new ServerKill(5_001, "kill 3"),
+                        new ServerKill(5_002, "kill 4"),
+                        new ServerKill(5_003, "kill 5"));
+    }
+}
