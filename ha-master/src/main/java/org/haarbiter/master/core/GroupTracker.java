@@ -110,6 +110,8 @@ final class GroupTracker {
     /** When a switchover was last aborted. */
     private long abortedNanos = Long.MIN_VALUE;
 
+    private int abandonedPromotions;
+
     /**
      * Arrival time of the latest heartbeat whose response let the primary require fewer acks than desired, or the time
      * at which the log lowered the required acks, whichever is later.
@@ -567,6 +569,11 @@ final class GroupTracker {
                 && (group.phase() instanceof Phase.Steady || group.phase() instanceof Phase.Promoting)) {
             abortedNanos = nowNanos;
         }
+        if (group.phase() instanceof Phase.Steady) {
+            abandonedPromotions = 0;
+        } else if (phase instanceof Phase.Promoting && group.phase() instanceof Phase.Sealing) {
+            abandonedPromotions++;
+        }
         epoch = group.epoch();
         phase = group.phase();
         phaseSinceNanos = nowNanos;
@@ -741,6 +748,7 @@ final class GroupTracker {
                 overridesSinceNanos,
                 phaseSinceNanos,
                 abortedNanos,
+                abandonedPromotions,
                 dnsEpoch,
                 dnsMicros,
                 removedNames,

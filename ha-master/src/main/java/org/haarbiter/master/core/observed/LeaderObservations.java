@@ -21,6 +21,7 @@ import org.jspecify.annotations.Nullable;
  * @param overridesSinceNanos when this master first saw the group's current operator overrides and requested rebuilds
  * @param phaseSinceNanos when this master first saw the group's current epoch and phase
  * @param abortedNanos when a switchover of this group was last aborted; {@link Long#MIN_VALUE} for never
+ * @param abandonedPromotions the number of candidates that the current switch has given up
  * @param dnsEpoch the latest epoch that was verified on every DNS server; 0 if there is none
  * @param dnsMicros the time from candidate selection to that verification
  * @param removedNames removed names that were absent from every DNS server at the last verification
@@ -40,6 +41,7 @@ public record LeaderObservations(
         long overridesSinceNanos,
         long phaseSinceNanos,
         long abortedNanos,
+        int abandonedPromotions,
         long dnsEpoch,
         long dnsMicros,
         SortedSet<String> removedNames,

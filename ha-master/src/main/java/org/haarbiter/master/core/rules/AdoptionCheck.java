@@ -274,6 +274,14 @@ public final class AdoptionCheck {
                         < Nanos.ofMillis(snapshot.settings().waits().adoptionDelayMillis())) {
             return new Block("not adopted yet: waiting for the topology to be stable");
         }
+        if (root.report().data().unconfirmedStart()
+                && root.report().agentStatus().stamp().epoch() == 0
+                && !snapshot.isAlreadyManaged()) {
+            // An agent whose first goal is a role assumes that it has lost its state, and no longer vouches for its
+            // server's data. If the first promotion then failed, no member could be proved to have every write.
+            return new Block("not adopted yet: the agent of " + root.report().member()
+                    + " has not processed a response from the masters");
+        }
         return adopt(
                 snapshot,
                 root,

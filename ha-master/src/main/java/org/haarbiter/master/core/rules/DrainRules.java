@@ -30,6 +30,10 @@ final class DrainRules {
             return new Skip("no switchover is in progress");
         }
         String failureReason = FailoverInitiator.failureReason(snapshot);
+        String waitReason = failureReason == null ? null : SwitchTimeouts.waitReason(snapshot);
+        if (waitReason != null) {
+            return new Skip(waitReason);
+        }
         return failureReason == null
                 ? new Skip(group.primary() + " has not failed")
                 : FailoverInitiator.start(

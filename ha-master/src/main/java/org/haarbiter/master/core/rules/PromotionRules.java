@@ -51,6 +51,10 @@ final class PromotionRules {
         if (failureReason != null && snapshot.suspectedPartition() != null && snapshot.isUnreachable(group.primary())) {
             return new Block("candidate " + group.primary() + " is unreachable; but " + snapshot.suspectedPartition());
         }
+        String waitReason = failureReason == null ? null : SwitchTimeouts.waitReason(snapshot);
+        if (waitReason != null) {
+            return new Block("candidate " + waitReason);
+        }
         return failureReason == null
                 ? StalledPromotion.check(snapshot)
                 : FailoverInitiator.start(

@@ -32,7 +32,11 @@ final class StalledPromotion {
         }
         List<Problem> blockers = candidate.report().checks().blockers();
         long stalledNanos = snapshot.stalledNanos();
-        if (stalledNanos < (blockers.isEmpty() ? GRACE_NANOS : BLOCKED_GRACE_NANOS)) {
+        // With nothing left to apply, no other member would have less to do.
+        boolean applied = candidate.applied().covers(group.parsedMinPosition());
+        long graceNanos =
+                blockers.isEmpty() ? GRACE_NANOS * SwitchTimeouts.factor(snapshot, applied) : BLOCKED_GRACE_NANOS;
+        if (stalledNanos < graceNanos) {
             return new Block(message);
         }
         String problems = blockers.isEmpty()
