@@ -533,6 +533,14 @@ public final class AgentCore {
         watchdogLeaseMillis = millis;
     }
 
+    /**
+     * True if the server may accept writes that only this agent would stop, or is about to. Only then must a watchdog replace a hung agent
+     * within the lease. Call before {@link #nextStep}.
+     */
+    public boolean mayNeedFence() {
+        return fencing.mayNeedFence(observation(), goal, reconciler.state());
+    }
+
     /** True while the lease allows enabling writes in the epoch. Thread-safe. */
     public boolean hasLease(long epoch, long nowNanos) {
         return lease.allows(epoch, nowNanos);

@@ -154,6 +154,20 @@ final class FencingPolicy {
                 : null;
     }
 
+    /** See {@link AgentCore#mayNeedFence}. */
+    boolean mayNeedFence(Observation server, @Nullable Goal goal, EnforcementState state) {
+        if (!capabilities.protocol().usesLeases()) {
+            return false;
+        }
+        boolean writable = server.state() != ServerState.DEAD && state.mayWrite(server);
+        if (goal == null) {
+            return previouslyAdopted && writable;
+        }
+        // A goal with a lease counts before its first step, so that the watchdog is ready when writes are enabled.
+        boolean leased = goal.role() == TargetRole.PRIMARY || goal.role().isElection();
+        return leased || (writable && goal.role() != TargetRole.OBSERVE);
+    }
+
     /** True if the primary's commits must wait for acks, but its log no longer carries them to the replicas. */
     boolean bypassesAcks(Observation server, Goal goal) {
         return !server.hasValidData() && requiresAcks(goal);

@@ -336,6 +336,7 @@ public final class AgentLoop implements AutoCloseable {
         }
         try {
             event.run();
+            watchdog.setMayNeedFence(core.mayNeedFence(), ticker.nanos());
             advance();
             health = core.health();
             long now = ticker.nanos();
@@ -631,7 +632,8 @@ public final class AgentLoop implements AutoCloseable {
      */
     private @Nullable Observation runStep(Step step) throws EngineException {
         Duration timeout = Duration.ofMillis(timing.commandTimeoutMillis());
-        BooleanSupplier leaseValid = () -> !closed && core.hasLease(step.epoch(), ticker.nanos());
+        BooleanSupplier leaseValid =
+                () -> !closed && !watchdog.isRelaxed() && core.hasLease(step.epoch(), ticker.nanos());
         switch (step.kind()) {
             case FENCE -> engine.fence(Duration.ofMillis(timing.fenceTimeoutMillis()), this::graceNanos);
             case DRAIN -> {

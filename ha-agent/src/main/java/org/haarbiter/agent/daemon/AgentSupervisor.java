@@ -78,6 +78,7 @@ final class AgentSupervisor {
             } catch (InterruptedException e) {
                 throw new IllegalStateException("unexpected interrupt of the supervisor thread", e);
             }
+            unit.setMayNeedFence(this, false, System.nanoTime());
             terminated.complete(null);
         });
     }
@@ -138,12 +139,14 @@ final class AgentSupervisor {
      * Triggers a fence if the agent is hung, or if none has started within half a lease. Measures time by counting
      * calls, so a pause of the entire process does not count as a hang.
      *
-     * @param timeoutMillis how long an agent's loop may make no progress; 0 to disable that check
+     * @param timeoutMillis how long an agent's loop may make no progress while its server may need a fence; 0 to disable that check
      */
     void checkLiveness(long elapsedMillis, long timeoutMillis) {
         RunningAgent running = agent;
         stalledMillis = running == null || running.watchdog().pollProgress() ? 0 : stalledMillis + elapsedMillis;
-        if (timeoutMillis > 0 && stalledMillis >= timeoutMillis) {
+        boolean urgent = running != null && running.watchdog().mayNeedFence();
+        if (timeoutMillis > 0
+                && stalledMillis >= Math.max(timeoutMillis, urgent ? 0 : ServiceManager.RELAXED_WATCHDOG_MILLIS)) {
             stalledMillis = 0;
             synchronized (this) {
                 stalled = true;
@@ -206,7 +209,7 @@ final class AgentSupervisor {
 
     private @Nullable RunningAgent start(Version version) {
         try {
-            agent = new RunningAgent(version.settings, unit, statusSink);
+            agent = new RunningAgent(version.settings, unit, this, statusSink);
             failure = null;
         } catch (IOException | SettingsException e) {
             Exception last = failure;

@@ -53,15 +53,17 @@ final class RunningAgent {
     /**
      * Creates and starts the agent.
      *
+     * @param server see {@link ServiceManager#setMayNeedFence}
      * @throws IOException if another agent manages the server, or a port or the state directory cannot be used; all
      *     resources are then released
      * @throws SettingsException if a certificate cannot be used
      */
-    RunningAgent(AgentSettings settings, ServiceManager unit, Consumer<String> statusSink) throws IOException {
+    RunningAgent(AgentSettings settings, ServiceManager unit, Object server, Consumer<String> statusSink)
+            throws IOException {
         this.settings = settings;
         this.unit = unit;
         this.watchdogClient = new WatchdogClient(settings);
-        this.watchdog = new WatchdogReporter(unit, watchdogClient, settings.timing(), statusSink);
+        this.watchdog = new WatchdogReporter(unit, watchdogClient, server, settings.timing(), statusSink);
         // An earlier agent exited before this process started, up to one heartbeat after its last renewal.
         long sinceRenewalMillis =
                 ProcessTable.ageMillis((int) ProcessHandle.current().pid())

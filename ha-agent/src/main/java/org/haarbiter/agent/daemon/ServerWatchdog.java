@@ -139,7 +139,9 @@ final class ServerWatchdog {
                     return null;
                 }
                 connection.send(WatchdogConnection.PING);
-                waitMillis = timeoutMillis;
+                waitMillis = line.equals(WatchdogConnection.RELAXED_PING)
+                        ? Math.max(timeoutMillis, ServiceManager.RELAXED_WATCHDOG_MILLIS)
+                        : timeoutMillis;
             }
         } catch (IOException e) {
             return "exited abnormally";

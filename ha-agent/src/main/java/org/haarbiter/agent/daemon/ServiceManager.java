@@ -3,8 +3,10 @@ package org.haarbiter.agent.daemon;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
@@ -22,6 +24,12 @@ import org.jspecify.annotations.Nullable;
 final class ServiceManager {
     /** The environment variable that names the unit. The unit sets it with {@code Environment=HA_AGENT_UNIT=%n}. */
     static final String UNIT_VARIABLE = "HA_AGENT_UNIT";
+
+    /**
+     * The watchdog timeout while no server may need a fence, in ms. A kill would then protect nothing, and on an overloaded host the next
+     * agent would need even more CPU time to start.
+     */
+    static final long RELAXED_WATCHDOG_MILLIS = 30_000;
 
     private static final long QUERY_INTERVAL_NANOS = TimeUnit.MINUTES.toNanos(1);
     private static final int QUERY_TIMEOUT_SECONDS = 10;
@@ -43,6 +51,9 @@ final class ServiceManager {
     private final List<WatchdogClient> clients = new CopyOnWriteArrayList<>();
     private volatile @Nullable Protection unitProtection;
     private volatile boolean ready;
+
+    /** The servers that may need a fence. Guarded by {@code this}. */
+    private final Set<Object> guardedServers = new HashSet<>();
 
     private ServiceManager(SystemdNotifier notifier, String unit, long pid, Path settings) {
         this.notifier = notifier;
@@ -96,6 +107,20 @@ final class ServiceManager {
 
     boolean isReady() {
         return ready;
+    }
+
+    /**
+     * Sets whether a server may need a fence. The unit's WatchdogSec applies while any does.
+     *
+     * @param server identifies the server across its successive agents
+     */
+    synchronized void setMayNeedFence(Object server, boolean mayNeedFence, long nowNanos) {
+        if (mayNeedFence) {
+            guardedServers.add(server);
+        } else {
+            guardedServers.remove(server);
+        }
+        notifier.extendWatchdog(guardedServers.isEmpty() ? RELAXED_WATCHDOG_MILLIS : 0, nowNanos);
     }
 
     /** Records that the monitored thread has made progress. Never blocks. */

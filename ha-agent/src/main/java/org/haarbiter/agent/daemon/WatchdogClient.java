@@ -40,6 +40,8 @@ final class WatchdogClient {
     private long waitingSinceNanos;
     private boolean pinged;
     private long lastPingNanos;
+    private boolean relaxed;
+    private boolean sentRelaxed;
     private boolean closed;
 
     WatchdogClient(AgentSettings settings) {
@@ -165,11 +167,20 @@ final class WatchdogClient {
         }
     }
 
+    /** Sets whether the watchdog may wait for {@link ServiceManager#RELAXED_WATCHDOG_MILLIS}. The end of that is sent at once. */
+    synchronized void setRelaxed(boolean newValue, long nowNanos) {
+        relaxed = newValue;
+        if (connection != null && sentRelaxed && !relaxed) {
+            ping(connection, nowNanos);
+        }
+    }
+
     private void ping(WatchdogConnection current, long nowNanos) {
         if (unanswered++ == 0) {
             waitingSinceNanos = nowNanos;
         }
-        current.send(WatchdogConnection.PING);
+        sentRelaxed = relaxed;
+        current.send(relaxed ? WatchdogConnection.RELAXED_PING : WatchdogConnection.PING);
     }
 
     /** The watchdog's timeout in ms; 0 while there is no connection. */

@@ -29,6 +29,10 @@ import org.slf4j.LoggerFactory;
  */
 final class WatchdogConnection implements AutoCloseable {
     static final String PING = "ping";
+
+    /** A {@link #PING} from an agent whose server needs no fence. */
+    static final String RELAXED_PING = "relaxed-ping";
+
     static final String STOPPED = "stopped";
 
     private static final Logger LOG = LoggerFactory.getLogger(WatchdogConnection.class);

@@ -27,14 +27,30 @@ public final class WatchdogReporter {
 
     private final ServiceManager unit;
     private final @Nullable WatchdogClient client;
+    private final Object server;
     private final Timing timing;
     private final Consumer<String> statusSink;
     private final AtomicBoolean progressed = new AtomicBoolean();
     private volatile long progressNanos;
+
+    /** Null until the agent's loop has run. */
+    private volatile @Nullable Boolean mayNeedFence;
+
     private volatile ServiceManager.@Nullable Protection logged;
 
-    /** The status goes to {@code statusSink}, whose owner reports for the entire process. */
-    WatchdogReporter(ServiceManager unit, @Nullable WatchdogClient client, Timing timing, Consumer<String> statusSink) {
+    /**
+     * Creates the reporter of one agent.
+     *
+     * @param server see {@link ServiceManager#setMayNeedFence}
+     * @param statusSink receives the status; its owner reports for the entire process
+     */
+    WatchdogReporter(
+            ServiceManager unit,
+            @Nullable WatchdogClient client,
+            Object server,
+            Timing timing,
+            Consumer<String> statusSink) {
+        this.server = server;
         this.client = client;
         this.unit = unit;
         this.timing = timing;
@@ -43,7 +59,8 @@ public final class WatchdogReporter {
 
     /** A reporter for an agent without a service manager. */
     public static WatchdogReporter none() {
-        return new WatchdogReporter(ServiceManager.none(), null, Timing.Profile.NORMAL.timing(), message -> {});
+        return new WatchdogReporter(
+                ServiceManager.none(), null, new Object(), Timing.Profile.NORMAL.timing(), message -> {});
     }
 
     /** Reports the agent's status in one sentence. The supplier is called only if there is a service manager. */
@@ -51,6 +68,27 @@ public final class WatchdogReporter {
         if (unit.notifier().isEnabled()) {
             statusSink.accept(message.get());
         }
+    }
+
+    /** Selects the watchdog's timeout; see {@link org.haarbiter.agent.core.AgentCore#mayNeedFence}. Call on the agent loop's thread. */
+    void setMayNeedFence(boolean needed, long nowNanos) {
+        if (!Boolean.valueOf(needed).equals(mayNeedFence)) {
+            mayNeedFence = needed;
+            unit.setMayNeedFence(server, needed, nowNanos);
+            if (client != null) {
+                client.setRelaxed(!needed, nowNanos);
+            }
+        }
+    }
+
+    /** True if the server was last known to depend on this agent for a fence. */
+    boolean mayNeedFence() {
+        return Boolean.TRUE.equals(mayNeedFence);
+    }
+
+    /** True while systemd has not received the short timeout. Writes must not be enabled meanwhile. */
+    boolean isRelaxed() {
+        return unit.notifier().isWatchdogExtended();
     }
 
     /** Records that the agent loop has made progress. */

@@ -70,10 +70,10 @@ class AgentSupervisorTest {
     void secondAgentStartsOnlyAfterFirstStops(@TempDir Path directory) throws Exception {
         AgentSettings second = settings(directory.resolve("second"), 17_410);
         AgentSettings first = writablePrimary(directory.resolve("first"));
-        RunningAgent running = new RunningAgent(first, ServiceManager.none(), status -> {});
+        RunningAgent running = new RunningAgent(first, ServiceManager.none(), this, status -> {});
         try {
             assertThatIOException()
-                    .isThrownBy(() -> new RunningAgent(second, ServiceManager.none(), status -> {}).close())
+                    .isThrownBy(() -> new RunningAgent(second, ServiceManager.none(), this, status -> {}).close())
                     .withMessageContaining("another agent on this host already manages members/a at 127.0.0.1:13306");
             assertThat(StopHook.isManagedByAnotherAgent(second)).isTrue();
 
@@ -84,7 +84,7 @@ class AgentSupervisorTest {
             running.close();
         }
         assertThat(StopHook.isManagedByAnotherAgent(second)).isFalse();
-        new RunningAgent(second, ServiceManager.none(), status -> {}).close();
+        new RunningAgent(second, ServiceManager.none(), this, status -> {}).close();
     }
 
     @Test

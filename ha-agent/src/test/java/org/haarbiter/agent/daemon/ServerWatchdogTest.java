@@ -126,6 +126,18 @@ class ServerWatchdogTest {
     }
 
     @Test
+    void sparesSilentAgentWhoseServerNeedsNoFence() throws Exception {
+        watchdog.start();
+        try (WatchdogConnection connection = connect("", settings)) {
+            connection.send(WatchdogConnection.RELAXED_PING);
+            assertThat(connection.readLine(WAIT_MILLIS)).isEqualTo(WatchdogConnection.PING);
+            assertThat(connection.readLine(WatchdogConnection.timeoutMillis(settings.timing()) + 500))
+                    .isNull();
+            assertThat(agent.isAlive()).isTrue();
+        }
+    }
+
+    @Test
     void nextAgentWaitsForFence() throws Exception {
         watchdog.start();
         connect("", settings).close();
@@ -180,7 +192,7 @@ class ServerWatchdogTest {
         AgentSettings unresolvable = settings("a", "agent.invalid");
 
         assertThatIOException()
-                .isThrownBy(() -> new RunningAgent(unresolvable, ServiceManager.none(), status -> {}))
+                .isThrownBy(() -> new RunningAgent(unresolvable, ServiceManager.none(), this, status -> {}))
                 .withMessageContaining("own address");
         assertThat(fenceStarted.tryAcquire(WAIT_MILLIS, TimeUnit.MILLISECONDS)).isTrue();
     }
@@ -198,7 +210,8 @@ class ServerWatchdogTest {
         watchdog.start();
         AgentSettings other = settings("b");
         WatchdogClient client = new WatchdogClient(other);
-        WatchdogReporter reporter = new WatchdogReporter(ServiceManager.none(), client, other.timing(), status -> {});
+        WatchdogReporter reporter =
+                new WatchdogReporter(ServiceManager.none(), client, this, other.timing(), status -> {});
         client.start();
         Eventually.await("the agent reports a problem", Duration.ofMinutes(1)).until(() -> reporter.problem() != null);
         assertThat(Objects.requireNonNull(reporter.problem()).message()).contains("has other settings");

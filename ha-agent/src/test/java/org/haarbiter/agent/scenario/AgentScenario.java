@@ -46,7 +46,7 @@ final class AgentScenario {
     private static final String VERBS =
             "agent, probe, heartbeat, response, wait, suspend, done, done-with, position, failed, exited,"
                     + " persisted, marker, renewed, peer-request, request-peer-lease, peer-response, stop, health,"
-                    + " grace-period, check-lease, source-moved";
+                    + " grace-period, watchdog, check-lease, source-moved";
 
     private static final MemberIdentity IDENTITY =
             new MemberIdentity("shop", "db1", "north", ScenarioServer.address("db1"), new HostPort("db1", 7401), true);
@@ -163,6 +163,10 @@ final class AgentScenario {
             case "grace-period" -> {
                 line.requireAtMost(0);
                 print("grace period before the server is killed: " + agent.graceNanos(nowNanos) / 1_000_000 + " ms");
+            }
+            case "watchdog" -> {
+                line.requireAtMost(0);
+                print("watchdog timeout: " + (agent.mayNeedFence() ? "short" : "long"));
             }
             case "check-lease" -> {
                 line.requireAtMost(1);

@@ -36,12 +36,16 @@ public final class SystemdNotifier implements AutoCloseable {
     private boolean pinged;
     private long lastPingNanos;
     private boolean stopping;
+    private long timeoutNanos;
+    private volatile long sentTimeoutNanos;
     private @Nullable String lastError;
 
     private SystemdNotifier(String name, @Nullable NotifySocket socket, long watchdogNanos) {
         this.name = name;
         this.socket = socket;
         this.watchdogNanos = watchdogNanos;
+        this.timeoutNanos = watchdogNanos;
+        this.sentTimeoutNanos = watchdogNanos;
     }
 
     /** An instance without a service manager, which does nothing. */
@@ -109,6 +113,22 @@ public final class SystemdNotifier implements AutoCloseable {
         return TimeUnit.NANOSECONDS.toMillis(watchdogNanos);
     }
 
+    /**
+     * Lengthens the watchdog timeout to this many ms, unless it is longer already or disabled; 0 restores it. Counts as progress of the
+     * monitored thread.
+     */
+    public synchronized void extendWatchdog(long millis, long nowNanos) {
+        if (watchdogNanos > 0) {
+            timeoutNanos = Math.max(watchdogNanos, TimeUnit.MILLISECONDS.toNanos(millis));
+            send(timeoutNanos != sentTimeoutNanos, nowNanos);
+        }
+    }
+
+    /** True if the last timeout that the service manager has received is longer than {@link #watchdogMillis}. */
+    public boolean isWatchdogExtended() {
+        return sentTimeoutNanos > watchdogNanos;
+    }
+
     /** Reports that startup is complete. */
     public synchronized void notifyReady() {
         ready = true;
@@ -158,6 +178,11 @@ public final class SystemdNotifier implements AutoCloseable {
         if (!status.equals(sentStatus)) {
             lines.append("STATUS=").append(status).append('\n');
         }
+        if (timeoutNanos != sentTimeoutNanos) {
+            lines.append("WATCHDOG_USEC=")
+                    .append(TimeUnit.NANOSECONDS.toMicros(timeoutNanos))
+                    .append('\n');
+        }
         if (ping) {
             lines.append("WATCHDOG=1\n");
         }
@@ -179,6 +204,7 @@ public final class SystemdNotifier implements AutoCloseable {
         }
         readySent = ready;
         sentStatus = status;
+        sentTimeoutNanos = timeoutNanos;
         if (ping) {
             pinged = true;
             lastPingNanos = nowNanos;

@@ -2,6 +2,7 @@ package org.haarbiter.common.systemd;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -59,6 +60,28 @@ class SystemdNotifierTest {
             // Once overdue, only progress triggers a notification. Returning a past deadline would make the caller
             // spin.
             assertThat(notifier.dueNanos(1_300 * MILLI)).isEqualTo(Long.MAX_VALUE);
+        }
+    }
+
+    @Test
+    void extendsAndRestoresWatchdogTimeout() throws Exception {
+        String name = directory.resolve("notify").toString();
+        try (SystemdNotifier notifier =
+                SystemdNotifier.of(Map.of("NOTIFY_SOCKET", name, "WATCHDOG_USEC", "400000"), PID)) {
+            try (NotifyListener listener = new NotifyListener(name)) {
+                notifier.extendWatchdog(100, 0);
+                assertThat(listener.next(NO_WAIT)).as("never shortened").isEmpty();
+                notifier.extendWatchdog(30_000, 0);
+                assertThat(listener.next(TIMEOUT)).containsExactly("WATCHDOG_USEC=30000000", "WATCHDOG=1");
+            }
+            notifier.extendWatchdog(0, 1);
+            assertThat(notifier.isWatchdogExtended()).as("after a failed send").isTrue();
+            Files.deleteIfExists(Path.of(name));
+            try (NotifyListener listener = new NotifyListener(name)) {
+                notifier.keepAlive(2);
+                assertThat(listener.next(TIMEOUT)).containsExactly("WATCHDOG_USEC=400000");
+                assertThat(notifier.isWatchdogExtended()).isFalse();
+            }
         }
     }
 

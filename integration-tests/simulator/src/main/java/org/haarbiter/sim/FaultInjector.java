@@ -777,6 +777,8 @@ final class FaultInjector {
         boolean hasWatchdog = world.config.hasWatchdog();
         boolean monitored = hasWatchdog || random.percent(50);
         long watchdogTimeout = hasWatchdog ? random.millis(60, 80) : random.millis(200, 400);
+        // The long timeout outlasts every freeze.
+        boolean urgent = agent.mayNeedFence();
         agent.server.unsupervised |= !hasWatchdog;
         int incarnation = agent.incarnation();
         world.eventQueue.schedule(nanos, () -> {
@@ -786,7 +788,7 @@ final class FaultInjector {
             }
         });
         world.eventQueue.schedule(watchdogTimeout, () -> {
-            if (monitored && agent.incarnation() == incarnation && agent.isFrozen()) {
+            if (monitored && urgent && agent.incarnation() == incarnation && agent.isFrozen()) {
                 world.count("watchdog-killed-agent");
                 agent.stop("killed by the watchdog");
                 onAgentExit(agent, true);

@@ -184,6 +184,11 @@ final class SimAgent extends SimAgentProcess {
         completeInstance = "";
     }
 
+    /** True if the watchdog has its short timeout. */
+    boolean mayNeedFence() {
+        return core != null && core.mayNeedFence();
+    }
+
     /** The remaining time of the running agent's lease, in nanoseconds. */
     long leaseNanos() {
         return core == null ? 0 : core.leaseRemainingNanos(clock());

@@ -781,6 +781,12 @@ final class MutantCatalog {
                     "clock.nanos() + AgentTimeouts.nanos(currentGoal.leaseMillis())",
                     12_000),
             mutant(
+                    "the watchdog has its long timeout on a primary",
+                    agent("FencingPolicy"),
+                    "return leased || (writable && goal.role() != TargetRole.OBSERVE);",
+                    "return !leased && writable && goal.role() != TargetRole.OBSERVE;",
+                    12_000),
+            mutant(
                     "an inherited lease counts from the new agent's start",
                     agent("FencingPolicy"),
                     "this.confirmDeadlineNanos = leaseEndNanos == Long.MIN_VALUE",

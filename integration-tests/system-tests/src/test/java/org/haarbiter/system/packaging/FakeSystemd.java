@@ -44,6 +44,10 @@ final class FakeSystemd implements AutoCloseable {
     private @Nullable Process mainProcess;
     private boolean ready;
     private boolean stopping;
+
+    /** The current watchdog timeout; 0 until a notification starts the timer. */
+    private long watchdogNanos;
+
     private long lastPingNanos;
     private long maxPingGapNanos;
     private int pingCount;
@@ -136,6 +140,7 @@ final class FakeSystemd implements AutoCloseable {
         environment.put("NOTIFY_SOCKET", directory.resolve("notify").toString());
         environment.put("WATCHDOG_USEC", Long.toString(TimeUnit.MILLISECONDS.toMicros(millis("WatchdogSec"))));
         ready = false;
+        watchdogNanos = 0;
         stopping = false;
         mainProcess = builder.start();
         Files.writeString(directory.resolve("pid"), mainProcess.pid() + "\n");
@@ -171,9 +176,18 @@ final class FakeSystemd implements AutoCloseable {
     }
 
     private synchronized void onNotification(List<String> lines, long now) {
+        // A ping starts the timer too, even before the service is ready.
+        if (watchdogNanos == 0 && (lines.contains("READY=1") || lines.contains("WATCHDOG=1"))) {
+            watchdogNanos = watchdogTimeout().toNanos();
+        }
+        for (String line : lines) {
+            if (line.startsWith("WATCHDOG_USEC=")) {
+                watchdogNanos = TimeUnit.MICROSECONDS.toNanos(Long.parseLong(line.split("=", 2)[1]));
+                lastPingNanos = now;
+            }
+        }
         if (lines.contains("READY=1")) {
             ready = true;
-            // systemd starts the watchdog timer now.
             lastPingNanos = now;
             recordEvent("ready");
         }
@@ -191,8 +205,7 @@ final class FakeSystemd implements AutoCloseable {
         boolean watchdogExpired;
         synchronized (this) {
             process = mainProcess;
-            watchdogExpired =
-                    ready && !stopping && now - lastPingNanos > TimeUnit.MILLISECONDS.toNanos(millis("WatchdogSec"));
+            watchdogExpired = watchdogNanos > 0 && !stopping && now - lastPingNanos > watchdogNanos;
         }
         if (process == null) {
             return;
