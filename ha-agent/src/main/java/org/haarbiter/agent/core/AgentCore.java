@@ -570,6 +570,25 @@ public final class AgentCore {
         return fencing.leaseEndNanos(goal);
     }
 
+    /** How long after its lease a fence may take because commits wait for acks, in ns. It is handed over with the lease. */
+    public long fenceGraceNanos() {
+        return fencing.fenceGraceNanos();
+    }
+
+    /** Sets the previous agent's {@link #fenceGraceNanos}. Call before the first event. Has no effect unless a lease was handed over. */
+    public void inheritFenceGrace(long nanos) {
+        fencing.inheritFenceGrace(nanos);
+    }
+
+    /** True if a graceful stop now would interrupt no step, need no fence, and leave most of a lease to the next agent. */
+    public boolean canHandOver(long nowNanos) {
+        Goal currentGoal = goal;
+        return currentGoal != null
+                && lease.isFresh(currentGoal, nowNanos)
+                && reconciler.isIdle()
+                && fenceBeforeStop(nowNanos) == null;
+    }
+
     // The commands.
 
     /**

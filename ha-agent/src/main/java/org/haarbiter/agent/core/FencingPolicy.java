@@ -116,6 +116,11 @@ final class FencingPolicy {
                 : 0;
     }
 
+    /** See {@link AgentCore#inheritFenceGrace}. */
+    void inheritFenceGrace(long nanos) {
+        fenceGraceNanos = leaseHandedOver ? nanos : 0;
+    }
+
     long fenceGraceNanos() {
         return fenceGraceNanos;
     }
@@ -307,6 +312,9 @@ final class FencingPolicy {
     private long computeDeadline(Observation server, @Nullable Goal goal, EnforcementState state, int requiredAcks) {
         if (goal == null) {
             // The server gets only the time that the previous agent had left.
+            if (fenceGraceNanos > 0 && requiresAcks(server)) {
+                return confirmDeadlineNanos + AgentTimeouts.nanos(timeouts.leaseSlackMillis()) + fenceGraceNanos;
+            }
             return confirmDeadlineNanos
                     - (requiresAcks(server) ? 0 : shorteningNanos)
                     + AgentTimeouts.nanos(timeouts.leaseSlackMillis() - timeouts.killMarginMillis());

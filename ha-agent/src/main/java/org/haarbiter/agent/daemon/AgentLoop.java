@@ -757,6 +757,12 @@ public final class AgentLoop implements AutoCloseable {
         }
     }
 
+    /** See {@link AgentCore#canHandOver}; false if the loop does not respond within a heartbeat interval. Thread-safe. */
+    boolean canHandOver() throws InterruptedException {
+        Future<Boolean> ready = eventLoop.submit(() -> core.canHandOver(ticker.nanos()));
+        return ready.await(timing.heartbeatIntervalMillis()) && Boolean.TRUE.equals(ready.getNow());
+    }
+
     /** Waits up to two heartbeat intervals for the leader to grant the full lease. */
     private void awaitFullLease() throws InterruptedException, ExecutionException {
         long deadline = ticker.nanos() + 2 * toNanos(timing.heartbeatIntervalMillis());

@@ -8,15 +8,12 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
-import java.util.function.Function;
 import java.util.function.Predicate;
-import java.util.function.Supplier;
 import org.haarbiter.agent.core.AgentCore;
 import org.haarbiter.agent.core.AgentTimeouts;
 import org.haarbiter.agent.core.HostStatus;
@@ -36,7 +33,6 @@ import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.common.model.HeartbeatResponse;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MemberReport;
-import org.haarbiter.common.model.PasswordTask;
 import org.haarbiter.common.model.PeerLeaseRequest;
 import org.haarbiter.common.model.PeerLeaseResponse;
 import org.haarbiter.common.model.Problem;
@@ -52,11 +48,9 @@ import org.haarbiter.common.ratelimit.ConnectionLimits;
 import org.haarbiter.common.settings.Timing;
 import org.haarbiter.common.time.Ticker;
 import org.haarbiter.common.tls.CertificateReloader;
-import org.haarbiter.common.tls.PeerVerifier;
 import org.haarbiter.common.tls.TlsContext;
 import org.haarbiter.common.tls.TlsDirectory;
 import org.haarbiter.common.transport.LinkClient;
-import org.haarbiter.common.transport.LinkClientListener;
 import org.haarbiter.common.transport.LinkLoop;
 import org.haarbiter.common.transport.LinkSettings;
 import org.jspecify.annotations.Nullable;
@@ -83,8 +77,7 @@ public final class AgentNode implements AutoCloseable {
     private final Engine engine;
     private final EpochFile epochFile;
     private final ExecutorService epochWriter;
-    private final LinkLoop linkLoop;
-    private final List<LinkClient> masters = new CopyOnWriteArrayList<>();
+    private final MasterLinks masters;
     private final @Nullable CertificateRenewer renewer;
     private final @Nullable ReplicationPasswordKeeper passwordKeeper;
     private final PeerLinks peers;
@@ -143,11 +136,9 @@ public final class AgentNode implements AutoCloseable {
                 timing,
                 clientEvictionMillis,
                 stateDirectory,
-                masterAddresses,
-                tls,
+                new MasterLinks(masterAddresses, timing, tls, new LinkLoop()),
                 watchdog,
-                null,
-                LinkLoop::new);
+                null);
     }
 
     /** Creates and starts an agent without TLS and watchdog that {@linkplain LinkLoop#share shares} a loop's thread. */
@@ -165,11 +156,9 @@ public final class AgentNode implements AutoCloseable {
                 timing,
                 0,
                 stateDirectory,
-                masterAddresses,
-                null,
+                new MasterLinks(masterAddresses, timing, null, loop.share()),
                 WatchdogReporter.none(),
-                null,
-                loop::share);
+                null);
     }
 
     /** Creates and starts an agent that also starts and stops the holder of its virtual IP addresses, if any. */
@@ -179,12 +168,12 @@ public final class AgentNode implements AutoCloseable {
             Timing timing,
             int clientEvictionMillis,
             java.nio.file.Path stateDirectory,
-            List<HostPort> masterAddresses,
-            @Nullable TlsContext tls,
+            MasterLinks masters,
             WatchdogReporter watchdog,
-            @Nullable VirtualIpHolder virtualIps,
-            Supplier<LinkLoop> newLinkLoop)
+            @Nullable VirtualIpHolder virtualIps)
             throws IOException {
+        this.masters = masters;
+        TlsContext tls = masters.tls();
         this.engine = engine;
         this.connectivityChecker = new ConnectivityChecker(this::checkConnectivity, Ticker.SYSTEM);
 
@@ -207,7 +196,9 @@ public final class AgentNode implements AutoCloseable {
         this.killFile = new KillFile(stateDirectory);
         killFile.load();
         engine.onKill(reason -> killFile.record(System.currentTimeMillis(), reason));
-        long handedOverNanos = leaseHandover.consume(TimeUnit.MILLISECONDS.toNanos(timing.leaseMillis()));
+        LeaseHandoverFile.Handover handover =
+                leaseHandover.consume(TimeUnit.MILLISECONDS.toNanos(timing.leaseMillis()));
+        long handedOverNanos = handover.remainingNanos();
         long now = Ticker.SYSTEM.nanos();
         this.epochWriter = Executors.newSingleThreadExecutor(DaemonThreads.factory("agent-epoch"));
         this.adoption = new AdoptionMarker(
@@ -234,9 +225,9 @@ public final class AgentNode implements AutoCloseable {
                 handedOverNanos == Long.MIN_VALUE ? handedOverNanos : now + handedOverNanos,
                 completenessFile.read(),
                 now);
-        this.linkLoop = newLinkLoop.get();
-        LinkSettings linkSettings = LinkSettings.of(timing);
-        MasterListener listener = new MasterListener();
+        core.inheritFenceGrace(handover.fenceGraceNanos());
+        LinkLoop linkLoop = masters.linkLoop();
+        PeerListener listener = new PeerListener();
         TlsDirectory tlsDirectory = tls == null ? null : tls.directory();
         this.renewer = tls == null || tlsDirectory == null
                 ? null
@@ -246,18 +237,6 @@ public final class AgentNode implements AutoCloseable {
                         engine.needsServerCertificate() ? identity.address().host() : null);
         this.passwordKeeper =
                 tls == null || renewer == null ? null : newPasswordKeeper(engine, tls, renewer, this::onSourceMoved);
-        Function<HostPort, LinkClient> newLink = address -> new LinkClient(
-                address,
-                "master",
-                tls,
-                tls == null ? PeerVerifier.ACCEPT_ALL : tls.anyMaster(),
-                linkSettings,
-                linkLoop,
-                Ticker.SYSTEM,
-                listener);
-        for (HostPort address : (renewer == null ? Roster.EMPTY : renewer.roster()).agentAddresses(masterAddresses)) {
-            masters.add(newLink.apply(address));
-        }
         try {
             this.peers = new PeerLinks(
                     identity.group(),
@@ -270,10 +249,10 @@ public final class AgentNode implements AutoCloseable {
                     listener::onPeerResponse,
                     listener::onPeerPong);
         } catch (IOException e) {
-            linkLoop.close();
+            masters.close();
             if (handedOverNanos != Long.MIN_VALUE) {
                 // Restore the lease for the next start attempt.
-                leaseHandover.write(now + handedOverNanos - Ticker.SYSTEM.nanos());
+                leaseHandover.write(now + handedOverNanos - Ticker.SYSTEM.nanos(), handover.fenceGraceNanos());
             }
             throw e;
         }
@@ -293,12 +272,12 @@ public final class AgentNode implements AutoCloseable {
                 new AgentLoop.Masters() {
                     @Override
                     public void broadcast(Heartbeat heartbeat) {
-                        send(masters, heartbeat);
+                        send(masters.all(), heartbeat);
                     }
 
                     @Override
                     public void sendToLeader(Heartbeat heartbeat) {
-                        send(leaderLinks(listener.leader), heartbeat);
+                        send(masters.toLeader(), heartbeat);
                     }
                 },
                 peers,
@@ -308,16 +287,15 @@ public final class AgentNode implements AutoCloseable {
                 watchdog,
                 virtualIps);
         listener.loop = loop;
-        listener.startHook = startHook;
+        masters.deliverTo(new MasterLinks.Handlers(
+                this::onResponse, this::onRoster, passwordKeeper == null ? task -> {} : passwordKeeper::onAnnounced));
         if (renewer != null) {
-            listener.rosters = roster -> onRoster(roster, masterAddresses, newLink);
             renewer.start();
         }
         if (passwordKeeper != null) {
-            listener.passwordTasks = passwordKeeper::onAnnounced;
             passwordKeeper.start();
         }
-        masters.forEach(LinkClient::start);
+        masters.start();
         connectivityChecker.start();
         usageSampler.start(engine);
         stateProbe.start();
@@ -349,22 +327,16 @@ public final class AgentNode implements AutoCloseable {
                         : null);
     }
 
-    /** Connects to the masters that have joined, and disconnects from the removed ones. Runs on the links' thread. */
-    private void onRoster(Roster roster, List<HostPort> configured, Function<HostPort, LinkClient> newLink) {
-        if (renewer == null || !renewer.offer(roster)) {
-            return;
+    private void onResponse(HeartbeatResponse response) {
+        if (startHook != null) {
+            startHook.onGoal(response.goal());
         }
-        List<HostPort> missing = new ArrayList<>(roster.agentAddresses(configured));
-        for (LinkClient master : List.copyOf(masters)) {
-            if (!missing.remove(master.remote())) {
-                masters.remove(master);
-                master.close();
-            }
-        }
-        for (HostPort address : missing) {
-            LinkClient master = newLink.apply(address);
-            masters.add(master);
-            master.start();
+        loop.onResponse(response);
+    }
+
+    private void onRoster(Roster roster) {
+        if (renewer != null && renewer.offer(roster)) {
+            masters.update(roster);
         }
     }
 
@@ -377,16 +349,6 @@ public final class AgentNode implements AutoCloseable {
     HealthChecks healthChecks(MemberIdentity identity, Timing timing) {
         int staleMillis = Math.max(MIN_STALE_MILLIS, 2 * timing.heartbeatTimeoutMillis() + timing.probeTimeoutMillis());
         return new HealthChecks(identity, loop::health, loop::hasLease, Ticker.SYSTEM, staleMillis);
-    }
-
-    /** The link to the master that responded last; all links if that master is disconnected or none has responded. */
-    private List<LinkClient> leaderLinks(@Nullable HostPort lastResponder) {
-        for (LinkClient master : masters) {
-            if (master.remote().equals(lastResponder) && master.connected()) {
-                return List.of(master);
-            }
-        }
-        return masters;
     }
 
     private void send(List<LinkClient> receivers, Heartbeat heartbeat) {
@@ -525,7 +487,7 @@ public final class AgentNode implements AutoCloseable {
         } else {
             serverStatus = report.fencedEpoch() > 0 ? "fenced" : "server is read-only";
         }
-        return mastersConnected() + " of " + masters.size() + " masters connected; " + serverStatus;
+        return mastersConnected() + " of " + masters.all().size() + " masters connected; " + serverStatus;
     }
 
     private void onSourceMoved(HostPort source) {
@@ -590,7 +552,7 @@ public final class AgentNode implements AutoCloseable {
         }
         Goal goal = core.goal();
         problems.addAll(peers.problems(goal != null && goal.role() == TargetRole.PRIMARY));
-        for (LinkClient master : masters) {
+        for (LinkClient master : masters.all()) {
             String failure = master.failure();
             if (!master.connected() && failure != null) {
                 problems.add(Problem.warning(
@@ -616,56 +578,12 @@ public final class AgentNode implements AutoCloseable {
 
     /** How many masters the agent is connected to. */
     public long mastersConnected() {
-        return masters.stream().filter(LinkClient::connected).count();
+        return masters.all().stream().filter(LinkClient::connected).count();
     }
 
-    /**
-     * Receives messages from masters and peers. Messages that arrive before the loop exists are dropped; the sender
-     * repeats them.
-     */
-    private static final class MasterListener implements LinkClientListener {
+    /** Receives messages from peers. Messages that arrive before the loop exists are dropped; the sender repeats them. */
+    private static final class PeerListener {
         volatile @Nullable AgentLoop loop;
-
-        /** The master that responded last. Only a leader responds. */
-        volatile @Nullable HostPort leader;
-
-        volatile @Nullable StartHookHandler startHook;
-
-        volatile Consumer<Roster> rosters = roster -> {};
-        volatile Consumer<PasswordTask> passwordTasks = task -> {};
-
-        @Override
-        public void onPasswordTask(PasswordTask task) {
-            passwordTasks.accept(task);
-        }
-
-        @Override
-        public void onRoster(Roster roster) {
-            rosters.accept(roster);
-        }
-
-        @Override
-        public void onConnected(HostPort master) {
-            LOG.info("connected to master {}", master);
-        }
-
-        @Override
-        public void onResponse(HostPort master, HeartbeatResponse response) {
-            leader = master;
-            StartHookHandler hook = startHook;
-            if (hook != null) {
-                hook.onGoal(response.goal());
-            }
-            AgentLoop currentLoop = loop;
-            if (currentLoop != null) {
-                currentLoop.onResponse(response);
-            }
-        }
-
-        @Override
-        public void onResponse(HostPort peer, PeerLeaseResponse response) {
-            LOG.warn("ignoring a peer lease response from {}, which is a master", peer);
-        }
 
         PeerLeaseResponse onPeerRequest(PeerLeaseRequest request, Predicate<String> isAtHost) {
             AgentLoop currentLoop = loop;
@@ -688,11 +606,6 @@ public final class AgentNode implements AutoCloseable {
                 currentLoop.onResponse(response);
             }
         }
-
-        @Override
-        public void onDisconnected(HostPort master, String reason) {
-            LOG.warn("disconnected from master {}: {}", master, reason);
-        }
     }
 
     /**
@@ -707,7 +620,8 @@ public final class AgentNode implements AutoCloseable {
         boolean success = leaseEnd != null;
         if (leaseEnd != null && leaseEnd != Long.MIN_VALUE) {
             try {
-                leaseHandover.write(leaseEnd - Ticker.SYSTEM.nanos());
+                // The loop has stopped, so the core no longer changes.
+                leaseHandover.write(leaseEnd - Ticker.SYSTEM.nanos(), core.fenceGraceNanos());
             } catch (IOException e) {
                 LOG.error("cannot hand over the lease to the next agent", e);
                 success = false;
@@ -730,9 +644,8 @@ public final class AgentNode implements AutoCloseable {
             passwordKeeper.close();
         }
         preparation.close();
-        masters.forEach(LinkClient::close);
         peers.close();
-        linkLoop.close();
+        masters.close();
         if (certificateReloader != null) {
             certificateReloader.close();
         }

@@ -244,7 +244,7 @@ final class AgentProcess {
                             multiServer ? SettingsFiles.name(file) : null,
                             pendingStops()));
         } else {
-            LOG.info("{} has changed: restarting its agent", file);
+            LOG.info("{} has changed", file);
             existing.setDesired(version);
         }
     }

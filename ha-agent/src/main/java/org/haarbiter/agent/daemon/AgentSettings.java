@@ -70,6 +70,22 @@ public record AgentSettings(
         return SettingsReader.file(file).read(AgentSettings::from);
     }
 
+    /** True if a running agent can adopt these settings: they differ at most in the status listeners and the log. */
+    boolean needsNoRestartFrom(AgentSettings running) {
+        return running.equals(new AgentSettings(
+                identity,
+                masters,
+                stateDirectory,
+                running.metrics,
+                running.health,
+                timing,
+                clientEvictionMillis,
+                virtualIps,
+                server,
+                tls,
+                running.log));
+    }
+
     static AgentSettings from(SettingsSection root) {
         HostPort address = root.hostPort("address");
         SettingsSection timingSection = root.section("timing");

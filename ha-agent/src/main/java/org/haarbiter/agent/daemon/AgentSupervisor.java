@@ -18,8 +18,10 @@ import org.slf4j.LoggerFactory;
 final class AgentSupervisor {
     private static final Logger LOG = LoggerFactory.getLogger(AgentSupervisor.class);
     private static final long RETRY_SECONDS = 5;
+    private static final long HANDOVER_POLL_MILLIS = 20;
+    private static final long HANDOVER_WARNING_NANOS = 10_000_000_000L;
 
-    /** One read of a settings file. Compared by identity: a new instance restarts the agent. */
+    /** One read of a settings file. Compared by identity: a new instance is applied again. */
     static final class Version {
         final AgentSettings settings;
 
@@ -31,6 +33,9 @@ final class AgentSupervisor {
             this.fingerprint = fingerprint;
         }
     }
+
+    /** The links that are connected for the agent of these settings. */
+    private record Successor(Version version, MasterLinks links) {}
 
     private final ServiceManager unit;
     private final Consumer<String> statusSink;
@@ -47,6 +52,9 @@ final class AgentSupervisor {
     // Guarded by this.
     private @Nullable Version desired;
     private boolean stalled;
+
+    // Confined to the supervisor thread.
+    private @Nullable Successor successor;
 
     // Confined to the thread that calls checkLiveness.
     private long stalledMillis;
@@ -99,7 +107,7 @@ final class AgentSupervisor {
         return desired;
     }
 
-    /** Replaces the agent with one that uses these settings. Null stops it gracefully and permanently. */
+    /** Applies these settings, with a new agent if necessary. Null stops the agent gracefully and permanently. */
     synchronized void setDesired(@Nullable Version version) {
         desired = version;
         notifyAll();
@@ -178,12 +186,9 @@ final class AgentSupervisor {
                 retry(version, lastStarted);
                 continue;
             }
-            pendingStartSettings = null;
-            lastStarted = version;
-            started = version;
-            boolean wasStalled = awaitChange(version);
+            lastStarted = runUntilReplaced(running, version);
             agent = null;
-            if (wasStalled) {
+            if (isStalled()) {
                 LOG.error("this agent is hung: fencing its server; a new agent starts once this one has stopped");
                 running.abandon();
             } else {
@@ -191,8 +196,84 @@ final class AgentSupervisor {
             }
             running.close();
         }
+        takeLinks(null);
         // If stopped between two agents, the previous one may have left a lease that no agent enforces.
         stopResult.complete(lastStarted == null || pendingStartSettings == null);
+    }
+
+    /** Applies changed settings until the agent must stop. Returns the last settings that it has run with. */
+    private Version runUntilReplaced(RunningAgent running, Version first) throws InterruptedException {
+        Version current = first;
+        synchronized (this) {
+            stalled = false;
+        }
+        while (true) {
+            started = current;
+            Version next = awaitChange(current);
+            if (next == null) {
+                return current;
+            }
+            try {
+                if (running.tryApply(next.settings)) {
+                    LOG.info("the running agent has applied the settings");
+                    current = next;
+                } else if (prepareSuccessor(running, next)) {
+                    LOG.info("restarting the agent to apply the settings");
+                    return current;
+                }
+            } catch (IOException | SettingsException e) {
+                LOG.error("the settings cannot be applied: {}", e.getMessage());
+                // A new instance, so that a listener that was closed for the attempt is opened again.
+                Version previous = new Version(current.settings, current.fingerprint);
+                retry(next, next.settings == current.settings ? null : previous);
+            }
+        }
+    }
+
+    /**
+     * Connects the next agent's links while the running one renews the lease, and waits until that lease can be handed over.
+     *
+     * @return false if the settings have changed again, or the agent has stalled
+     */
+    private boolean prepareSuccessor(RunningAgent running, Version next) throws InterruptedException {
+        MasterLinks links = MasterLinks.of(next.settings);
+        links.start();
+        long startNanos = System.nanoTime();
+        boolean warned = false;
+        while (!running.canHandOverTo(links)) {
+            if (!warned && System.nanoTime() - startNanos > HANDOVER_WARNING_NANOS) {
+                warned = true;
+                LOG.warn(
+                        "the new settings wait until they reach a leader that renews the lease,"
+                                + " because a restart of the agent would now fence the primary. Restart it to apply them anyway");
+            }
+            if (!staysDesired(next, HANDOVER_POLL_MILLIS)) {
+                links.close();
+                return false;
+            }
+        }
+        successor = new Successor(next, links);
+        return true;
+    }
+
+    private synchronized boolean staysDesired(Version version, long millis) throws InterruptedException {
+        TimeUnit.MILLISECONDS.timedWait(this, millis);
+        return desired == version && !stalled;
+    }
+
+    private synchronized boolean isStalled() {
+        return stalled;
+    }
+
+    /** The links that were connected for these settings; null if there are none. Closes any others. */
+    private @Nullable MasterLinks takeLinks(@Nullable Version version) {
+        Successor prepared = successor;
+        successor = null;
+        if (prepared != null && prepared.version() != version) {
+            prepared.links().close();
+            return null;
+        }
+        return prepared == null ? null : prepared.links();
     }
 
     private void stopGracefully(RunningAgent running, AgentSettings settings) {
@@ -208,10 +289,19 @@ final class AgentSupervisor {
     }
 
     private @Nullable RunningAgent start(Version version) {
+        AgentSettings pending = pendingStartSettings;
+        MasterLinks links = takeLinks(version);
         try {
-            agent = new RunningAgent(version.settings, unit, this, statusSink);
+            RunningAgent running = new RunningAgent(version.settings, unit, this, statusSink, links);
+            pendingStartSettings = null;
+            running.listen();
+            agent = running;
             failure = null;
         } catch (IOException | SettingsException e) {
+            pendingStartSettings = pending;
+            if (links != null) {
+                links.close();
+            }
             Exception last = failure;
             if (last == null || !String.valueOf(last.getMessage()).equals(e.getMessage())) {
                 LOG.error("the agent cannot start: {}", e.getMessage());
@@ -231,12 +321,11 @@ final class AgentSupervisor {
         }
     }
 
-    /** Waits until the settings change or the agent stalls; returns true for a stall. */
-    private synchronized boolean awaitChange(Version running) throws InterruptedException {
-        stalled = false;
+    /** Waits for other settings, and returns them; null if the agent has stalled or must stop permanently. */
+    private synchronized @Nullable Version awaitChange(Version running) throws InterruptedException {
         while (desired == running && !stalled) {
             wait();
         }
-        return stalled;
+        return stalled ? null : desired;
     }
 }

@@ -22,6 +22,14 @@ final class LeaseHandoverFile {
     private final Path file;
     private final Clock uptime;
 
+    /**
+     * What the previous agent has left.
+     *
+     * @param remainingNanos the remaining lease time, 0 or less if it has expired; {@link Long#MIN_VALUE} if none was stored
+     * @param fenceGraceNanos see {@link org.haarbiter.agent.core.AgentCore#fenceGraceNanos}
+     */
+    record Handover(long remainingNanos, long fenceGraceNanos) {}
+
     /** Nanoseconds since boot, including time spent suspended. */
     interface Clock {
         long nanos() throws IOException;
@@ -44,10 +52,10 @@ final class LeaseHandoverFile {
     /**
      * Stores the lease for the next agent. No sync is needed: a host crash also stops the server that holds the lease.
      */
-    void write(long remainingNanos) throws IOException {
-        String endUptime = (uptime.nanos() + remainingNanos - RESOLUTION_NANOS) + "\n";
+    void write(long remainingNanos, long fenceGraceNanos) throws IOException {
+        String line = (uptime.nanos() + remainingNanos - RESOLUTION_NANOS) + " " + fenceGraceNanos + "\n";
         try (FileChannel channel = DurableFiles.recreate(file)) {
-            channel.write(ByteBuffer.wrap(endUptime.getBytes(StandardCharsets.US_ASCII)));
+            channel.write(ByteBuffer.wrap(line.getBytes(StandardCharsets.US_ASCII)));
         }
     }
 
@@ -55,20 +63,21 @@ final class LeaseHandoverFile {
      * Reads and deletes the stored lease.
      *
      * @param maxLeaseNanos the longest possible lease; a longer one is from another boot
-     * @return the remaining lease time, 0 or less if it has expired; {@link Long#MIN_VALUE} if none was stored
      */
-    long consume(long maxLeaseNanos) throws IOException {
+    Handover consume(long maxLeaseNanos) throws IOException {
         if (!Files.exists(file)) {
-            return Long.MIN_VALUE;
+            return new Handover(Long.MIN_VALUE, 0);
         }
-        String text = Files.readString(file).strip();
+        String[] fields = Files.readString(file).strip().split(" ", 2);
         Files.delete(file);
         try {
-            long remaining = Long.parseLong(text) - uptime.nanos();
-            return remaining > maxLeaseNanos ? 0 : remaining;
+            long remaining = Long.parseLong(fields[0]) - uptime.nanos();
+            return remaining > maxLeaseNanos
+                    ? new Handover(0, 0)
+                    : new Handover(remaining, fields.length == 2 ? Long.parseLong(fields[1]) : 0);
         } catch (NumberFormatException e) {
             // Partially written: the previous agent held a lease whose expiry is unknown.
-            return 0;
+            return new Handover(0, 0);
         }
     }
 

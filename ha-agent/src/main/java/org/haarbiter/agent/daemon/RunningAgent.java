@@ -6,15 +6,18 @@ import java.net.InetSocketAddress;
 import java.net.URI;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.process.HostLock;
 import org.haarbiter.agent.process.ProcessTable;
 import org.haarbiter.common.http.HttpListener.Reply;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.ratelimit.ConnectionLimits;
 import org.haarbiter.common.ratelimit.RejectionMetrics;
 import org.haarbiter.common.settings.SettingsException;
@@ -22,7 +25,6 @@ import org.haarbiter.common.time.Ticker;
 import org.haarbiter.common.tls.CertificateMetrics;
 import org.haarbiter.common.tls.TlsContext;
 import org.haarbiter.common.transport.HostNames;
-import org.haarbiter.common.transport.LinkLoop;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -48,17 +50,26 @@ final class RunningAgent {
     private final WatchdogClient watchdogClient;
     private final HostLock lock;
     private final AgentNode node;
-    private final List<StatusListener> listeners = new ArrayList<>();
+    private final MasterLinks masters;
+    private final Engine engine;
+    private final StatusPort metrics = new StatusPort("metrics", this::metricsRoutes);
+    private final StatusPort health = new StatusPort("health", this::healthRoutes);
 
     /**
-     * Creates and starts the agent.
+     * Creates and starts the agent, without its {@linkplain #listen listeners}.
      *
      * @param server see {@link ServiceManager#setMayNeedFence}
+     * @param connected links for these settings, which the agent takes over; null to create them
      * @throws IOException if another agent manages the server, or a port or the state directory cannot be used; all
      *     resources are then released
      * @throws SettingsException if a certificate cannot be used
      */
-    RunningAgent(AgentSettings settings, ServiceManager unit, Object server, Consumer<String> statusSink)
+    RunningAgent(
+            AgentSettings settings,
+            ServiceManager unit,
+            Object server,
+            Consumer<String> statusSink,
+            @Nullable MasterLinks connected)
             throws IOException {
         this.settings = settings;
         this.unit = unit;
@@ -70,26 +81,23 @@ final class RunningAgent {
                         + settings.timing().heartbeatIntervalMillis();
         long renewalNanos = Ticker.SYSTEM.nanos() - TimeUnit.MILLISECONDS.toNanos(sinceRenewalMillis);
         this.lock = acquireLock(settings);
-        TlsContext tls;
+        MasterLinks links = connected;
         VirtualIpHolder virtualIps;
-        Engine engine;
         try {
             // First, so that a failed start causes a fence: an earlier agent may have left the server writable.
             watchdogClient.start();
             unit.add(watchdogClient);
-            tls = settings.tls() == null ? null : TlsContext.load(settings.tls());
-            if (tls != null) {
-                tls.warmUp();
-            }
+            links = connected == null ? MasterLinks.of(settings) : connected;
             // Before the engine resolves the name. No waiting, which would delay that fence.
             HostNames.requireLocal(settings.identity().agent());
             virtualIps = settings.virtualIps().isEmpty() ? null : new VirtualIpHolder(settings);
             OwnAddressFile.save(settings);
             engine = settings.server().open();
         } catch (IOException | RuntimeException e) {
-            abortStart();
+            abortStart(links);
             throw e;
         }
+        this.masters = links;
         try {
             this.node = new AgentNode(
                     settings.identity(),
@@ -97,19 +105,26 @@ final class RunningAgent {
                     settings.timing(),
                     settings.clientEvictionMillis(),
                     settings.stateDirectory(),
-                    settings.masters(),
-                    tls,
+                    masters,
                     watchdog,
-                    virtualIps,
-                    LinkLoop::new);
+                    virtualIps);
         } catch (IOException e) {
             engine.close();
-            abortStart();
+            abortStart(masters);
             throw e;
         }
         node.setLastRenewalBound(renewalNanos);
+    }
+
+    /**
+     * Completes the start. The first HTTP listener takes long to load, and the agent enforces its lease meanwhile.
+     *
+     * @throws IOException if a port cannot be used; the agent is then closed
+     */
+    void listen() throws IOException {
         try {
-            openListeners(engine, tls);
+            metrics.moveTo(settings.metrics());
+            health.moveTo(settings.health());
         } catch (IOException e) {
             watchdogClient.close(node.stopGracefully() && unit.isReady());
             close();
@@ -122,7 +137,10 @@ final class RunningAgent {
     }
 
     /** After a failed reload the supervisor reverts the settings or fences the server, so the watchdog need not. */
-    private void abortStart() {
+    private void abortStart(@Nullable MasterLinks links) {
+        if (links != null) {
+            links.close();
+        }
         disconnectWatchdog(unit.isReady());
         lock.close();
     }
@@ -150,40 +168,94 @@ final class RunningAgent {
                 + settings.identity().address();
     }
 
-    private void openListeners(Engine engine, @Nullable TlsContext tls) throws IOException {
-        List<ConnectionLimits> connectionLimits = new CopyOnWriteArrayList<>(engine.connectionLimits());
-        connectionLimits.add(node.limits());
-        HostPort metrics = settings.metrics();
-        if (metrics != null) {
-            CollectorRegistry registry = new CollectorRegistry();
-            new AgentMetrics(node).register(registry);
-            if (tls != null) {
-                new CertificateMetrics(tls).register(registry);
-            }
-            new RejectionMetrics(() -> connectionLimits).register(registry);
-            StatusListener listener =
-                    open("metrics", metrics, StatusRoutes.metrics(registry, node.loop()::joinProgress));
-            connectionLimits.add(listener.limits());
-            LOG.info("metrics at http://{}:{}/metrics", metrics.host(), listener.port());
+    /**
+     * Applies changed settings to this agent, if they need no new one. Its lease and its connections are not affected.
+     *
+     * @return false if nothing was done, because the agent must be replaced
+     * @throws IOException if a port cannot be used; that listener is then closed
+     */
+    boolean tryApply(AgentSettings changed) throws IOException {
+        if (!changed.needsNoRestartFrom(settings)) {
+            return false;
         }
-        HostPort health = settings.health();
-        if (health != null) {
-            StatusListener listener = open(
-                    "health", health, StatusRoutes.health(node.healthChecks(settings.identity(), settings.timing())));
-            connectionLimits.add(listener.limits());
-            LOG.info("health for load balancers at http://{}:{}/", health.host(), listener.port());
-        }
+        metrics.moveTo(changed.metrics());
+        health.moveTo(changed.health());
+        return true;
     }
 
-    private StatusListener open(String name, HostPort address, Function<URI, Reply> handler) throws IOException {
-        StatusListener listener = new StatusListener(
-                name,
-                new InetSocketAddress(address.host(), address.port()),
-                REQUEST_BURST,
-                REQUESTS_PER_SECOND,
-                handler);
-        listeners.add(listener);
-        return listener;
+    /** True if a new agent with these links could take over now without a fence. */
+    boolean canHandOverTo(MasterLinks successor) throws InterruptedException {
+        MemberReport report = node.loop().latestReport();
+        // A server without a lease has nothing to lose.
+        return report == null
+                || report.writableEpoch() == 0
+                || !watchdog.mayNeedFence()
+                || (successor.canReplace(masters) && node.loop().canHandOver());
+    }
+
+    private Function<URI, Reply> metricsRoutes() {
+        CollectorRegistry registry = new CollectorRegistry();
+        new AgentMetrics(node).register(registry);
+        TlsContext tls = masters.tls();
+        if (tls != null) {
+            new CertificateMetrics(tls).register(registry);
+        }
+        new RejectionMetrics(this::connectionLimits).register(registry);
+        return StatusRoutes.metrics(registry, node.loop()::joinProgress);
+    }
+
+    private Function<URI, Reply> healthRoutes() {
+        return StatusRoutes.health(node.healthChecks(settings.identity(), settings.timing()));
+    }
+
+    private List<ConnectionLimits> connectionLimits() {
+        List<ConnectionLimits> limits = new ArrayList<>(engine.connectionLimits());
+        limits.add(node.limits());
+        Stream.of(metrics.listener, health.listener)
+                .filter(Objects::nonNull)
+                .forEach(listener -> limits.add(listener.limits()));
+        return limits;
+    }
+
+    /** An optional listener, whose address may change while the agent runs. */
+    private static final class StatusPort {
+        private final String name;
+        private final Supplier<Function<URI, Reply>> routes;
+        private @Nullable HostPort address;
+        private volatile @Nullable StatusListener listener;
+
+        StatusPort(String name, Supplier<Function<URI, Reply>> routes) {
+            this.name = name;
+            this.routes = routes;
+        }
+
+        /** Listens at this address, or at none if it is null. The old one is closed first, since they may share a port. */
+        void moveTo(@Nullable HostPort newAddress) throws IOException {
+            if (Objects.equals(address, newAddress)) {
+                return;
+            }
+            close();
+            if (newAddress != null) {
+                StatusListener opened = new StatusListener(
+                        name,
+                        new InetSocketAddress(newAddress.host(), newAddress.port()),
+                        REQUEST_BURST,
+                        REQUESTS_PER_SECOND,
+                        routes.get());
+                listener = opened;
+                address = newAddress;
+                LOG.info("serving {} at http://{}:{}/", name, newAddress.host(), opened.port());
+            }
+        }
+
+        void close() {
+            StatusListener open = listener;
+            listener = null;
+            address = null;
+            if (open != null) {
+                open.close();
+            }
+        }
     }
 
     WatchdogReporter watchdog() {
@@ -205,7 +277,8 @@ final class RunningAgent {
     /** Releases the agent's threads and ports. Blocks while its loop is hung. */
     void close() {
         node.close();
-        listeners.forEach(StatusListener::close);
+        metrics.close();
+        health.close();
         disconnectWatchdog(false);
         lock.close();
     }

@@ -168,6 +168,20 @@ public final class ReplicationAccount {
         }
     }
 
+    /** Accounts are equal if their settings are. The password of a managed account is not a setting. */
+    @Override
+    public boolean equals(@Nullable Object other) {
+        return other instanceof ReplicationAccount account
+                && baseName.equals(account.baseName)
+                && Objects.equals(directory, account.directory)
+                && (isManaged() || Objects.equals(current, account.current));
+    }
+
+    @Override
+    public int hashCode() {
+        return Objects.hash(baseName, directory);
+    }
+
     private Path file() {
         return Objects.requireNonNull(directory).path().resolve("replication-password");
     }

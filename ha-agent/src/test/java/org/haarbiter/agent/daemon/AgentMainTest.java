@@ -61,9 +61,7 @@ class AgentMainTest {
                         .start()
                         .waitFor())
                 .isZero();
-        assertThat(readUntil(output, "has changed: restarting its agent"))
-                .startsWith("<6>{\"time\":")
-                .contains("\"level\":\"info\"");
+        assertThat(readUntil(output, "has changed")).startsWith("<6>{\"time\":").contains("\"level\":\"info\"");
     }
 
     private static Path writeSettings(Path directory, String log) throws IOException {

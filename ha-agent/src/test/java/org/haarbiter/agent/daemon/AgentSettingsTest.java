@@ -56,6 +56,30 @@ class AgentSettingsTest {
         return AgentSettings.read(file);
     }
 
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "mysql\nserver: {socket: s, data-directory: d, replication-credentials-file: replication.yaml,",
+                "mariadb\nserver: {socket: s, data-directory: d, replication-credentials-file: replication.yaml,",
+                "redis\nserver: {replication-credentials-file: replication.yaml,",
+                "redis-cluster\nserver: {",
+                "elasticsearch\nserver: {aliases: [orders],"
+            })
+    void onlyListenersAndLogChangeWithoutRestart(String engine) throws IOException {
+        String text = "engine: " + engine + " credentials-file: agent.yaml}\n";
+        AgentSettings running = read(text);
+        assertThat(read(text + "metrics: \"10.0.1.21:9101\"\nlog: {level: debug}\n")
+                        .needsNoRestartFrom(running))
+                .isTrue();
+        assertThat(read(text + "electable: false\n").needsNoRestartFrom(running))
+                .isFalse();
+        String file = engine.contains("replication") ? "replication.yaml" : "agent.yaml";
+        Files.writeString(
+                directory.resolve(file),
+                Files.readString(directory.resolve(file)).replace("secret", "new"));
+        assertThat(read(text).needsNoRestartFrom(running)).isFalse();
+    }
+
     private RedisSettings redis(String text) throws IOException {
         return (RedisSettings) read(text).server();
     }

@@ -3,16 +3,23 @@ package org.haarbiter.agent.daemon;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIOException;
 
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
+import java.util.function.IntFunction;
 import org.haarbiter.agent.core.MemberIdentity;
+import org.haarbiter.agent.engine.EngineSettings;
 import org.haarbiter.agent.engine.PromoteRequest;
 import org.haarbiter.agent.engine.memory.MemoryEngine;
 import org.haarbiter.agent.engine.memory.MemoryFleet;
@@ -70,10 +77,10 @@ class AgentSupervisorTest {
     void secondAgentStartsOnlyAfterFirstStops(@TempDir Path directory) throws Exception {
         AgentSettings second = settings(directory.resolve("second"), 17_410);
         AgentSettings first = writablePrimary(directory.resolve("first"));
-        RunningAgent running = new RunningAgent(first, ServiceManager.none(), this, status -> {});
+        RunningAgent running = new RunningAgent(first, ServiceManager.none(), this, status -> {}, null);
         try {
             assertThatIOException()
-                    .isThrownBy(() -> new RunningAgent(second, ServiceManager.none(), this, status -> {}).close())
+                    .isThrownBy(() -> new RunningAgent(second, ServiceManager.none(), this, status -> {}, null).close())
                     .withMessageContaining("another agent on this host already manages members/a at 127.0.0.1:13306");
             assertThat(StopHook.isManagedByAnotherAgent(second)).isTrue();
 
@@ -84,7 +91,7 @@ class AgentSupervisorTest {
             running.close();
         }
         assertThat(StopHook.isManagedByAnotherAgent(second)).isFalse();
-        new RunningAgent(second, ServiceManager.none(), this, status -> {}).close();
+        new RunningAgent(second, ServiceManager.none(), this, status -> {}, null).close();
     }
 
     @Test
@@ -139,6 +146,52 @@ class AgentSupervisorTest {
         supervisor.setDesired(null);
         assertThat(supervisor.stopResult().get()).isTrue();
         supervisor.terminated().get();
+    }
+
+    @Test
+    void rejectedListenerLeavesAgentRunning(@TempDir Path directory) throws Exception {
+        AgentSettings settings = writablePrimary(directory);
+        AtomicInteger engines = new AtomicInteger();
+        EngineSettings engine = () -> {
+            engines.incrementAndGet();
+            return settings.server().open();
+        };
+        IntFunction<AgentSupervisor.Version> withMetrics = port -> new AgentSupervisor.Version(
+                new AgentSettings(
+                        settings.identity(),
+                        settings.masters(),
+                        directory,
+                        new HostPort("127.0.0.1", port),
+                        null,
+                        settings.timing(),
+                        0,
+                        List.of(),
+                        engine,
+                        null,
+                        settings.log()),
+                "port " + port);
+        AgentSupervisor supervisor =
+                new AgentSupervisor(withMetrics.apply(17_411), ServiceManager.none(), status -> {}, "a", NOW);
+        await(supervisor::isReady);
+
+        supervisor.setDesired(withMetrics.apply(17_412));
+        await(() -> isListening(17_412) && !isListening(17_411));
+        // The agent's own peer port.
+        supervisor.setDesired(withMetrics.apply(17_409));
+        await(() ->
+                Objects.requireNonNull(supervisor.desired()).fingerprint.equals("port 17412") && isListening(17_412));
+
+        assertThat(engines).as("engines opened").hasValue(1);
+        supervisor.setDesired(null);
+        supervisor.terminated().get();
+    }
+
+    private static boolean isListening(int port) {
+        try (Socket socket = new Socket(InetAddress.getLoopbackAddress(), port)) {
+            return socket.isConnected();
+        } catch (IOException e) {
+            return false;
+        }
     }
 
     private static void await(BooleanSupplier condition) {

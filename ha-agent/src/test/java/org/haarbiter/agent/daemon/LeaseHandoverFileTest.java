@@ -16,31 +16,32 @@ class LeaseHandoverFileTest {
     @Test
     void leaseIsConsumedOnceMinusElapsedTime() throws Exception {
         LeaseHandoverFile lease = new LeaseHandoverFile(directory, () -> 7_000_000_000L);
-        assertThat(lease.consume(LEASE)).isEqualTo(Long.MIN_VALUE);
-        lease.write(LEASE);
+        assertThat(lease.consume(LEASE).remainingNanos()).isEqualTo(Long.MIN_VALUE);
+        lease.write(LEASE, 5);
         LeaseHandoverFile next = new LeaseHandoverFile(directory, () -> 8_000_000_000L);
-        assertThat(next.consume(LEASE)).isEqualTo(LEASE - 1_000_000_000 - 10_000_000);
-        assertThat(next.consume(LEASE)).isEqualTo(Long.MIN_VALUE);
+        assertThat(next.consume(LEASE))
+                .isEqualTo(new LeaseHandoverFile.Handover(LEASE - 1_000_000_000 - 10_000_000, 5));
+        assertThat(next.consume(LEASE).remainingNanos()).isEqualTo(Long.MIN_VALUE);
     }
 
     @Test
     void usesSystemUptimeByDefault() throws Exception {
         LeaseHandoverFile lease = new LeaseHandoverFile(directory);
-        lease.write(LEASE);
-        assertThat(lease.consume(LEASE)).isPositive().isLessThan(LEASE);
+        lease.write(LEASE, 5);
+        assertThat(lease.consume(LEASE).remainingNanos()).isPositive().isLessThan(LEASE);
     }
 
     @Test
     void expiredStaleOrCorruptFileGivesNoLease() throws Exception {
         LeaseHandoverFile lease = new LeaseHandoverFile(directory);
-        lease.write(-1);
-        assertThat(lease.consume(LEASE)).isNegative();
-        lease.write(LEASE * 1_000);
-        assertThat(lease.consume(LEASE)).isZero();
+        lease.write(-1, 5);
+        assertThat(lease.consume(LEASE).remainingNanos()).isNegative();
+        lease.write(LEASE * 1_000, 5);
+        assertThat(lease.consume(LEASE).remainingNanos()).isZero();
         Files.writeString(directory.resolve("lease-handover"), "12");
-        assertThat(lease.consume(LEASE)).isNegative();
+        assertThat(lease.consume(LEASE).remainingNanos()).isNegative();
         Files.writeString(directory.resolve("lease-handover"), "");
-        assertThat(lease.consume(LEASE)).isZero();
+        assertThat(lease.consume(LEASE).remainingNanos()).isZero();
         assertThat(directory).isEmptyDirectory();
     }
 }

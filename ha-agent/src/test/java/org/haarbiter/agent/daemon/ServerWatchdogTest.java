@@ -192,7 +192,7 @@ class ServerWatchdogTest {
         AgentSettings unresolvable = settings("a", "agent.invalid");
 
         assertThatIOException()
-                .isThrownBy(() -> new RunningAgent(unresolvable, ServiceManager.none(), this, status -> {}))
+                .isThrownBy(() -> new RunningAgent(unresolvable, ServiceManager.none(), this, status -> {}, null))
                 .withMessageContaining("own address");
         assertThat(fenceStarted.tryAcquire(WAIT_MILLIS, TimeUnit.MILLISECONDS)).isTrue();
     }

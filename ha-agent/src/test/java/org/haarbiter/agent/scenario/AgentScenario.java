@@ -202,6 +202,7 @@ final class AgentScenario {
         int knownEpoch = 0;
         int eviction = 0;
         long leaseEnd = Long.MIN_VALUE;
+        long fenceGraceNanos = 0;
         String completeInstance = "";
         boolean survivesRestart = true;
         for (String arg : line.arguments()) {
@@ -214,6 +215,7 @@ final class AgentScenario {
                 case "confirm-timeout" -> confirmTimeout = line.millis(parts[1], "a timeout");
                 case "eviction" -> eviction = line.millis(parts[1], "the client eviction period");
                 case "inherited-lease" -> leaseEnd = nowNanos + line.millis(parts[1], "a lease") * 1_000_000L;
+                case "inherited-grace" -> fenceGraceNanos = line.millis(parts[1], "a grace period") * 1_000_000L;
                 case "complete-instance" ->
                     completeInstance = parts[1].equals(AgentCore.LOST)
                             ? AgentCore.LOST
@@ -229,15 +231,17 @@ final class AgentScenario {
                 default ->
                     throw line.error("unknown setting '" + parts[0]
                             + "' (known: session, known-epoch, slack, retry, confirm-timeout, eviction,"
-                            + " inherited-lease, complete-instance, history-survives, shard, stream)");
+                            + " inherited-lease, inherited-grace, complete-instance, history-survives, shard, stream)");
             }
         }
         start(
-                new AgentTimeouts(slack, slack / 5, retry, 30_000, 500, confirmTimeout, 3_000, 10, eviction, 3_000, 0),
-                knownEpoch,
-                leaseEnd,
-                completeInstance,
-                survivesRestart);
+                        new AgentTimeouts(
+                                slack, slack / 5, retry, 30_000, 500, confirmTimeout, 3_000, 10, eviction, 3_000, 0),
+                        knownEpoch,
+                        leaseEnd,
+                        completeInstance,
+                        survivesRestart)
+                .inheritFenceGrace(fenceGraceNanos);
     }
 
     private AgentCore start(

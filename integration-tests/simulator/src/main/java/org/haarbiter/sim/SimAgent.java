@@ -90,6 +90,8 @@ final class SimAgent extends SimAgentProcess {
 
     private long leaseExpiry = Long.MIN_VALUE;
 
+    private long fenceGraceNanos;
+
     private String completeInstance = "";
 
     /** The server process that the adoption marker names; set only once the state directory is lost. */
@@ -163,6 +165,7 @@ final class SimAgent extends SimAgentProcess {
                 leaseExpiry,
                 completeInstance,
                 clock());
+        newCore.inheritFenceGrace(fenceGraceNanos);
         leaseExpiry = Long.MIN_VALUE;
         core = newCore;
         int incarnation = incarnation();
@@ -236,6 +239,7 @@ final class SimAgent extends SimAgentProcess {
         AgentCore agentCore = Objects.requireNonNull(core, "only a running agent can shut down");
         Step.Fence fence = agentCore.fenceBeforeStop(clock());
         leaseExpiry = agentCore.leaseEndNanos();
+        fenceGraceNanos = agentCore.fenceGraceNanos();
         stop("graceful shutdown" + (fence == null ? "" : ", after a fence: " + fence.reason()));
         return fence != null;
     }
