@@ -77,6 +77,7 @@ public final class AgentLoop implements AutoCloseable {
     private final AgentCore core;
     private final Engine engine;
     private final Timing timing;
+    private final CommandTimeouts commandTimeouts;
     private final Ticker ticker;
     private final LongSupplier wallClock;
     private final Masters masters;
@@ -123,7 +124,7 @@ public final class AgentLoop implements AutoCloseable {
      * @param heartbeatIntervalMillis the interval between heartbeats, and between probes if
      *     {@link AgentCore#isProbeDue}
      * @param probeTimeoutMillis the probe timeout
-     * @param commandTimeoutMillis the command timeout
+     * @param commandTimeoutMillis the timeout of a command's first attempt
      * @param fenceTimeoutMillis the fence timeout
      * @param suspicionTimeoutMillis how long a primary may be stalled before it counts as hung; 0 for the probe timeout
      */
@@ -191,6 +192,7 @@ public final class AgentLoop implements AutoCloseable {
         this.core = core;
         this.engine = engine;
         this.timing = timing;
+        this.commandTimeouts = new CommandTimeouts(Duration.ofMillis(timing.commandTimeoutMillis()));
         this.ticker = ticker;
         this.wallClock = wallClock;
         this.masters = masters;
@@ -547,6 +549,7 @@ public final class AgentLoop implements AutoCloseable {
                 LOG.error("step failed: {}", describe(step), e);
             }
             long endNanos = ticker.nanos();
+            commandTimeouts.onFinished(step.kind(), problem != null, Duration.ofNanos(endNanos - startNanos));
             String message = problem;
             Observation observation = after;
             stepCounts
@@ -631,7 +634,7 @@ public final class AgentLoop implements AutoCloseable {
      * @return the observation that the command made on completion; null if a separate probe is needed
      */
     private @Nullable Observation runStep(Step step) throws EngineException {
-        Duration timeout = Duration.ofMillis(timing.commandTimeoutMillis());
+        Duration timeout = commandTimeouts.of(step.kind());
         BooleanSupplier leaseValid =
                 () -> !closed && !watchdog.isRelaxed() && core.hasLease(step.epoch(), ticker.nanos());
         switch (step.kind()) {

@@ -13,6 +13,7 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
+import java.util.function.LongConsumer;
 import org.haarbiter.common.systemd.NotifyListener;
 import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.cluster.Checkout;
@@ -39,6 +40,7 @@ final class FakeSystemd implements AutoCloseable {
     private final Thread watcher;
     private final List<Event> events = new CopyOnWriteArrayList<>();
     private volatile boolean closed;
+    private volatile LongConsumer onLaunch = pid -> {};
 
     // Guarded by the lock.
     private @Nullable Process mainProcess;
@@ -120,6 +122,16 @@ final class FakeSystemd implements AutoCloseable {
         return Duration.ofMillis(millis("WatchdogSec"));
     }
 
+    /** Changes a setting of the unit, as a drop-in does. Call before {@link #start}. */
+    void set(String key, String value) {
+        unit.put(key, value);
+    }
+
+    /** Passes the pid of each agent that is started from now on to the listener. */
+    void onLaunch(LongConsumer listener) {
+        onLaunch = listener;
+    }
+
     /** Like {@code systemctl start}: returns once the agent has reported that it is ready. */
     void start() throws IOException {
         launch();
@@ -144,6 +156,7 @@ final class FakeSystemd implements AutoCloseable {
         stopping = false;
         mainProcess = builder.start();
         Files.writeString(directory.resolve("pid"), mainProcess.pid() + "\n");
+        onLaunch.accept(mainProcess.pid());
         recordEvent("started");
     }
 
