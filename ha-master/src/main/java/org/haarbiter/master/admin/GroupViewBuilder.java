@@ -283,7 +283,7 @@ final class GroupViewBuilder {
             if (!report.protocol().streamed()) {
                 return;
             }
-            long remaining = lastReport.received().minus(lastReport.applied()).transactions();
+            long remaining = lastReport.received().countAheadOf(lastReport.applied());
             messages.add(member + " has applied "
                     + (report.applied().isEmpty() ? "nothing of the stream" : report.applied())
                     + (remaining > 0

@@ -3,6 +3,7 @@ package org.haarbiter.master.admin;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.OptionalLong;
 import java.util.SortedMap;
 import java.util.stream.Collectors;
 import org.haarbiter.common.model.MemberReport;
@@ -477,9 +478,10 @@ final class MemberProblemFinder {
         }
         Position errant = errantTransactions(lastReport);
         if (errant != null && !errant.isEmpty()) {
+            OptionalLong count = errant.sizeOfDifference();
             found.add(Problem.warning(
                             ProblemCode.ERRANT_TRANSACTIONS,
-                            "The replica has " + errant.transactions() + " errant "
+                            "The replica has " + (count.isPresent() ? count.getAsLong() + " " : "") + "errant "
                                     + report.protocol().unit() + " that " + primary + " lacks: " + errant + ".",
                             "To drop them, run 'hactl fence " + name + " " + report.member()
                                     + " --reason ...', then 'hactl rebuild' and 'hactl unfence'.")

@@ -3,6 +3,7 @@ package org.haarbiter.common.model.position;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.Map;
+import java.util.OptionalLong;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -205,6 +206,12 @@ public final class MariadbGtidSet implements Position {
             count += Math.max(1, head(domain.getValue()).getValue() - otherHead);
         }
         return count;
+    }
+
+    /** A sequence number also counts the transactions of other servers, which may be interleaved with these. */
+    @Override
+    public OptionalLong sizeOfDifference() {
+        return OptionalLong.empty();
     }
 
     @Override

@@ -1,6 +1,7 @@
 package org.haarbiter.common.model.position;
 
 import java.util.Collection;
+import java.util.OptionalLong;
 import org.haarbiter.common.model.text.TextSanitizer;
 
 /**
@@ -40,9 +41,17 @@ public sealed interface Position permits MysqlGtidSet, MariadbGtidSet, Replicati
 
     /**
      * The number of transactions in this history, as far as the kind can count them. For MariaDB it is the sum of the sequence numbers,
-     * for Redis the bytes of its replication stream.
+     * for Redis the bytes of its replication stream. For a part of a history, use {@link #sizeOfDifference}.
      */
     long transactions();
+
+    /**
+     * The number of transactions in a result of {@link #minus} or {@link #conflictsWith}; empty if it shows only where they end, but not
+     * where they begin.
+     */
+    default OptionalLong sizeOfDifference() {
+        return OptionalLong.of(transactions());
+    }
 
     /**
      * The number of transactions, as counted by {@link #transactions}, that are in this history but not in the other.

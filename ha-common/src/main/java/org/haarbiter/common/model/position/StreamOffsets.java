@@ -1,5 +1,6 @@
 package org.haarbiter.common.model.position;
 
+import java.util.OptionalLong;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -76,6 +77,12 @@ public final class StreamOffsets implements Position {
             throw new IllegalArgumentException("cannot compare a stream position with '" + other + "'");
         }
         return stream.offsets;
+    }
+
+    /** An offset also counts the messages that both positions have. */
+    @Override
+    public OptionalLong sizeOfDifference() {
+        return OptionalLong.empty();
     }
 
     @Override

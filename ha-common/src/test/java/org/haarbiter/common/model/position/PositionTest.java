@@ -165,6 +165,22 @@ class PositionTest {
                 .isEqualTo(3);
     }
 
+    /** MariaDB's difference here is 0-1-6136, whether it stands for one transaction or for thousands. */
+    @Test
+    void differenceHasSizeOnlyIfItShowsWhereItBegins() {
+        assertThat(ReplicationProtocol.MARIADB
+                        .parse("0-1-6136,0-2-6135")
+                        .minus(ReplicationProtocol.MARIADB.parse("0-1-6000,0-2-6200"))
+                        .sizeOfDifference())
+                .isEmpty();
+        String server = "3e11fa47-71ca-11e1-9e33-c80aa9429562";
+        assertThat(ReplicationProtocol.MYSQL
+                        .parse(server + ":1-6136")
+                        .minus(ReplicationProtocol.MYSQL.parse(server + ":1-6104"))
+                        .sizeOfDifference())
+                .hasValue(32);
+    }
+
     private static Position redis(String text) {
         return ReplicationProtocol.REDIS.parse(text);
     }

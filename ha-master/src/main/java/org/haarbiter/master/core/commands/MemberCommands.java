@@ -409,7 +409,8 @@ final class MemberCommands {
                     "unknown: its position does not identify its data after a log reset or an interrupted rebuild");
         } else if (!errant.isEmpty()) {
             evidence.put("errant_transactions", errant.abbreviated());
-            evidence.put("errant_transaction_count", Long.toString(errant.transactions()));
+            errant.sizeOfDifference()
+                    .ifPresent(count -> evidence.put("errant_transaction_count", Long.toString(count)));
             evidence.put(
                     "errant_acknowledged",
                     group.durability() == Durability.LOSSLESS
