@@ -22,6 +22,9 @@ import org.jspecify.annotations.Nullable;
  * Tracks the steps issued to the engine and their effects on the server, and selects the next step. Not thread-safe.
  */
 final class Reconciler {
+    /** The limit of {@link #awaitsSelection}, in leases. */
+    private static final int SELECTION_WAIT_LEASES = 3;
+
     private final EngineCapabilities capabilities;
     private final AgentTimeouts timeouts;
     private final HeartbeatTracker heartbeats;
@@ -79,6 +82,11 @@ final class Reconciler {
 
     /** True if {@link Step.ServeReplicas} has succeeded since the last seal. */
     private boolean servingReplicas;
+
+    /** The epoch in which {@link #awaitsSelection} last began to wait, and the end of that wait. */
+    private long selectionEpoch;
+
+    private long selectionDeadlineNanos;
 
     /**
      * Creates a reconciler that has issued no step.
@@ -399,7 +407,9 @@ final class Reconciler {
             case FENCED, SEALED ->
                 state.sealedEpoch() == goal.epoch()
                         ? donorStep(goal)
-                        : new Step.Seal(goal.epoch(), goal.role() == TargetRole.SEALED);
+                        : awaitsSelection(server, goal, nowNanos)
+                                ? null
+                                : new Step.Seal(goal.epoch(), goal.role() == TargetRole.SEALED);
             case REBUILT -> rebuildStep(server, goal, (RoleGoal.Rebuild) goal.target(), nowNanos);
             case PRIMARY -> primaryStep(server, fullResponseNanos, goal, (RoleGoal.Primary) goal.target(), nowNanos);
             case DRAINED -> state.fencedEpoch() == goal.epoch() ? null : new Step.Drain(goal.epoch());
@@ -436,6 +446,24 @@ final class Reconciler {
     private boolean isRebuilt(Goal goal) {
         return (rebuilt && rebuiltEpoch == goal.epoch())
                 || capabilities.protocol().streamed();
+    }
+
+    /**
+     * True if the seal of a former primary must wait, because it would kill the server to remove its waiting commits. Until another member
+     * is selected, the failover may end with this one, and a restarted server could no longer prove by itself that it has every write. The
+     * wait is limited, because a blocked failover may need the final position.
+     */
+    private boolean awaitsSelection(Observation server, Goal goal, long nowNanos) {
+        if (server.waitingMillis() <= 0
+                || server.receiving()
+                || !goal.stamp().primary().isEmpty()) {
+            return false;
+        }
+        if (selectionEpoch != goal.epoch()) {
+            selectionEpoch = goal.epoch();
+            selectionDeadlineNanos = nowNanos + SELECTION_WAIT_LEASES * AgentTimeouts.nanos(timeouts.leaseMillis());
+        }
+        return nowNanos < selectionDeadlineNanos;
     }
 
     private @Nullable Step donorStep(Goal goal) {

@@ -84,17 +84,20 @@ final class StartHookHandler {
 
     private boolean isChangeDue(MemberReport report, Goal goal) {
         boolean primary = goal.role() == TargetRole.PRIMARY && report.writableEpoch() == goal.epoch();
-        if (!primary && goal.role() != TargetRole.REPLICA && goal.role() != TargetRole.OBSERVE) {
-            // A fenced primary keeps its waiting commits until it is killed.
+        // A fenced primary keeps its waiting commits until it is killed. It may have been replaced before it was armed.
+        boolean armsLate = goal.role() == TargetRole.FENCED
+                && report.waitingMillis() > 0
+                && !(applied && !desired.startsWith(DISARMED) && desired.endsWith(" " + report.instance()));
+        if (!primary && !armsLate && goal.role() != TargetRole.REPLICA && goal.role() != TargetRole.OBSERVE) {
             return false;
         }
         // Without acks, every transaction in the log is committed at once.
-        boolean armed = primary && goal.commitsWait();
+        boolean armed = armsLate || (primary && goal.commitsWait());
         String key = (armed ? goal.epoch() : DISARMED) + " " + goal.role() + " " + report.instance();
         if (!key.equals(desired)) {
             desired = key;
             applied = false;
-            dueNanos = ticker.nanos() + (armed ? ARM_DELAY_NANOS : 0);
+            dueNanos = ticker.nanos() + (armed && primary ? ARM_DELAY_NANOS : 0);
         }
         return !applied && ticker.nanos() - dueNanos >= 0;
     }
@@ -103,6 +106,8 @@ final class StartHookHandler {
         try {
             if (desired.startsWith(DISARMED)) {
                 truncator.disarm(goal.role() != TargetRole.OBSERVE);
+            } else if (goal.role() == TargetRole.FENCED) {
+                truncator.arm(new EpochStamp(goal.stamp().groupId(), goal.epoch() - 1, 0, 0, ""));
             } else {
                 truncator.arm(goal.stamp());
             }

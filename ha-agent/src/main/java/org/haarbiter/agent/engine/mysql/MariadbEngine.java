@@ -2,8 +2,9 @@ package org.haarbiter.agent.engine.mysql;
 
 import static org.haarbiter.common.model.position.MariadbGtidSet.parse;
 
+import java.io.IOException;
+import java.nio.file.Path;
 import java.time.Duration;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
@@ -22,6 +23,7 @@ import org.haarbiter.agent.engine.mysql.checks.CheckRunner;
 import org.haarbiter.agent.engine.mysql.checks.EventScheduler;
 import org.haarbiter.agent.engine.mysql.checks.MariadbEligibilityChecks;
 import org.haarbiter.agent.engine.mysql.checks.MysqlEligibilityChecks;
+import org.haarbiter.agent.engine.mysql.client.MariadbOfflineMode;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
@@ -39,6 +41,7 @@ import org.haarbiter.agent.engine.mysql.replication.MariadbChannels;
 import org.haarbiter.agent.engine.mysql.replication.MariadbDelay;
 import org.haarbiter.agent.engine.mysql.replication.ProbeResult;
 import org.haarbiter.agent.engine.mysql.replication.ReplicaStatus;
+import org.haarbiter.agent.engine.mysql.truncation.MariadbBinlogTail;
 import org.haarbiter.agent.engine.mysql.workarounds.CancelledCommitTracker;
 import org.haarbiter.agent.engine.mysql.workarounds.LocalGtidSkipper;
 import org.haarbiter.agent.engine.mysql.workarounds.MariadbRelayLogRecovery;
@@ -63,9 +66,6 @@ public final class MariadbEngine extends SqlEngine {
 
     private static final long QUERY_WAIT_NANOS = 20_000_000;
     private static final long DISCONNECT_TIMEOUT_NANOS = 60_000_000;
-
-    /** For a repeated attempt, whose steps must all succeed together on an overloaded host. */
-    private static final long RELEASE_TIMEOUT_NANOS = 500_000_000;
 
     private static final long FENCE_TIMEOUT_NANOS = 100_000_000;
 
@@ -107,6 +107,9 @@ public final class MariadbEngine extends SqlEngine {
 
     /** True if semi-sync was enabled, but not in effect, at the last query of the status. */
     private volatile boolean semiSyncSuspended;
+
+    /** True if the last probe or fence found the server in {@linkplain MariadbOfflineMode offline mode}. */
+    private volatile boolean offline;
 
     private volatile String purged = "";
     /** The position at which the last attempt to apply everything ended. Only the command thread uses it. */
@@ -172,16 +175,18 @@ public final class MariadbEngine extends SqlEngine {
     @Override
     public String probeSql() {
         return "SELECT @@global.server_id, @@version, @@global.read_only, @@global.gtid_slave_pos, @@global.gtid_binlog_state,"
-                + " @@global.event_scheduler, @@thread_handling";
+                + " @@global.event_scheduler, @@thread_handling, " + MariadbOfflineMode.IS_ON;
     }
 
     @Override
     public ProbeResult parseProbe(QueryResult rows) {
         scheduler.onProbe(rows.text(0, 5));
+        boolean isOffline = rows.text(0, 7).equals("1");
+        offline = isOffline;
         return new ProbeResult(
                 rows.text(0, 0),
                 rows.text(0, 1),
-                rows.text(0, 2).equals("0"),
+                rows.text(0, 2).equals("0") && !isOffline,
                 preparer().unloggedGtids().position(rows.text(0, 3), rows.text(0, 4)),
                 "",
                 purged,
@@ -399,34 +404,31 @@ public final class MariadbEngine extends SqlEngine {
         long start = System.nanoTime();
         // It must stay pending for the whole fence, because it holds back new commits.
         ResumableQuery readOnlyQuery = new ResumableQuery("SET SESSION lock_wait_timeout=3600;SET GLOBAL read_only=1");
-        Set<String> killed = new HashSet<>();
-        boolean readOnly = fences.attempt("disabling writes", true, target, readOnlyQuery, start + QUERY_WAIT_NANOS);
-        // Disconnect clients that wait for an ack first: the next step releases their commits, and they must not see a
-        // success.
+        boolean fenced = fences.attempt("disabling writes", true, target, readOnlyQuery, start + QUERY_WAIT_NANOS);
         int resetCount = local.resetConnections();
-        if (readOnly) {
+        if (fenced) {
             killClientSessions(target, start + DISCONNECT_TIMEOUT_NANOS);
         } else {
-            releaseWaitingCommits(target, killed, start + DISCONNECT_TIMEOUT_NANOS);
-            readOnly = fences.attempt("disabling writes", true, target, readOnlyQuery, start + FENCE_TIMEOUT_NANOS);
+            fenced = disconnectOrGoOffline(target, resetCount >= 0, start + FENCE_TIMEOUT_NANOS, gracePeriod)
+                    || fences.attempt("disabling writes", true, target, readOnlyQuery, start + FENCE_TIMEOUT_NANOS);
         }
-        while (!readOnly && gracePeriod.remainingNanos() > 0 && target.pollExit() == null) {
-            // Setting read_only waits for running client statements, and some clients may still be connected.
-            resetCount += Math.max(0, local.resetConnections());
-            releaseWaitingCommits(
-                    target, killed, System.nanoTime() + Math.min(RELEASE_TIMEOUT_NANOS, gracePeriod.remainingNanos()));
+        while (!fenced && gracePeriod.remainingNanos() > 0 && target.pollExit() == null) {
+            // Setting read_only waits for running client statements, and one of them may begin to wait for an ack.
             long stepDeadline = System.nanoTime() + DISCONNECT_TIMEOUT_NANOS;
-            readOnly = fences.attempt("disabling writes", true, target, readOnlyQuery, stepDeadline + QUERY_WAIT_NANOS);
-            if (!readOnly) {
+            int count = local.resetConnections();
+            resetCount += Math.max(0, count);
+            fenced = disconnectOrGoOffline(target, count >= 0, stepDeadline, gracePeriod)
+                    || fences.attempt("disabling writes", true, target, readOnlyQuery, stepDeadline + QUERY_WAIT_NANOS);
+            if (!fenced) {
                 // A server with a full listen queue refuses connections immediately; avoid a busy loop.
                 LockSupport.parkNanos(Math.min(stepDeadline - System.nanoTime(), gracePeriod.remainingNanos()));
             }
         }
         if (controlsScheduler) {
             // A server that is still writable must be killed on time.
-            suspendScheduler(target, (readOnly ? System.nanoTime() : start) + FENCE_TIMEOUT_NANOS);
+            suspendScheduler(target, (fenced ? System.nanoTime() : start) + FENCE_TIMEOUT_NANOS);
         }
-        if (readOnly || target.pollExit() != null) {
+        if (fenced || target.pollExit() != null) {
             LOG.info("fenced in {} us, {} connections reset", (System.nanoTime() - start) / 1_000, resetCount);
             return;
         }
@@ -450,62 +452,123 @@ public final class MariadbEngine extends SqlEngine {
     }
 
     /**
-     * Kills the sessions that block read_only. Killing the one that waits for an ack completes the commits that are queued
-     * behind it, so their clients go first: a connection on the Unix socket, or any without CAP_NET_ADMIN, has not been
-     * reset. The pending read_only keeps further commits from joining them. If the time runs out before they are all
-     * gone, the waiting session stays, for the next attempt or the kill of the server.
+     * Kills the sessions that block read_only, but ends no wait for an ack.
      *
-     * @param killed the sessions that this fence has killed; they stay in the queue
+     * @return true if commits wait, so that the server is now fenced by offline mode
      */
-    private void releaseWaitingCommits(ServerProcess target, Set<String> killed, long deadline) {
-        List<QueryResult> results = fences.queryOrNull(
-                "listing queued commits",
-                target,
-                "SHOW GLOBAL STATUS LIKE '" + CANCELLED_COMMITS + "';" + LOG_STATE_SQL + ";SELECT ID FROM"
-                        + SqlDialect.MARIADB_CLIENT_SESSIONS + " AND STATE IN ('Commit','Writing to binlog','starting')"
-                        + (local.canResetConnections() ? " AND HOST NOT LIKE '%:%'" : "")
-                        + " AND USER NOT IN ("
-                        + SqlLiterals.quote(settings().agent().user()) + ",'system user')",
-                deadline);
-        if (results == null) {
-            return;
+    private boolean disconnectOrGoOffline(
+            ServerProcess target, boolean connectionsReset, long deadline, GracePeriod gracePeriod) {
+        ResumableQuery disconnect = new ResumableQuery(MariadbOfflineMode.disconnectSql(settings(), connectionsReset));
+        List<QueryResult> results =
+                fences.queryWithRetries("disconnecting clients", false, target, disconnect, deadline, gracePeriod);
+        if (results == null || !results.get(results.size() - 1).text(0, 0).equals("1")) {
+            return false;
         }
-        trackCancelledCommits(results.get(0), results.get(1));
-        QueryResult sessions = results.get(2);
-        for (int i = 0; i < sessions.size(); i++) {
-            String id = sessions.text(i, 0);
-            if (!killed.contains(id)
-                    && fences.attempt("killing a queued commit", false, target, "KILL " + id, deadline)) {
-                killed.add(id);
-            }
-            if (System.nanoTime() - deadline >= 0) {
-                return;
-            }
-        }
-        cancelledCommits.onFenced();
-        killClientSessions(target, deadline);
-        killWaitingAppliers(target, deadline);
+        offline = true;
+        LOG.warn("clients and replicas are locked out, but read_only is blocked by unacknowledged commits");
+        return true;
     }
 
-    /** An applier of the external channel that waits for an ack blocks read_only, and STOP SLAVE does not wake it. */
-    private void killWaitingAppliers(ServerProcess target, long deadline) {
-        if (settings().externalChannel() == null) {
+    /** The result of {@link MariadbOfflineMode#STATUS_SQL}; null if the server is not offline. A replica is not queried. */
+    private @Nullable QueryResult offlineStatus(long deadline) throws EngineException {
+        ReplicaStatus status = observer.lastReplication();
+        if (!offline && status != null && !status.semiSync().sourceEnabled()) {
+            return null;
+        }
+        QueryResult result = commands.run("checking for waiting commits", MariadbOfflineMode.STATUS_SQL, deadline)
+                .get(0);
+        return result.text(0, 0).equals("1") ? result : null;
+    }
+
+    /**
+     * Makes an offline server that is no longer the primary read-only. If commits still wait, it is killed, so that its crash recovery rolls
+     * them back. If that would not work they are committed, and become errant transactions unless the new primary has them.
+     *
+     * @throws EngineException also if it has killed the server
+     */
+    private void removeWaitingCommits(long deadline) throws EngineException {
+        QueryResult status = offlineStatus(deadline);
+        if (status == null) {
             return;
         }
-        List<QueryResult> appliers = fences.queryOrNull(
-                "listing waiting appliers",
-                target,
-                "SELECT ID FROM information_schema.PROCESSLIST WHERE COMMAND IN ('Slave_SQL','Slave_worker')"
-                        + " AND STATE LIKE 'Waiting for semi-sync ACK%'",
-                deadline);
-        for (int i = 0; appliers != null && i < appliers.get(0).size(); i++) {
-            fences.attempt(
-                    "killing a waiting applier",
-                    false,
-                    target,
-                    "KILL " + appliers.get(0).text(i, 0),
-                    deadline);
+        if (status.text(0, 1).equals("1")) {
+            ServerProcess server = local.process();
+            String obstacle = recoveryObstacle(server, deadline);
+            if (obstacle == null) {
+                throw killForWaitingCommits(server);
+            }
+            LOG.warn("completing the unacknowledged commits, so the member may need a rebuild: {}", obstacle);
         }
+        completeWaitingCommits(deadline);
+    }
+
+    /** Why a kill would not remove the waiting commits; null if it would. */
+    private @Nullable String recoveryObstacle(ServerProcess server, long deadline) throws EngineException {
+        if (server.killProblem() != null) {
+            return "the agent cannot kill the server";
+        }
+        // Recovery also removes a commit that is missing from the redo log, if innodb_flush_log_at_trx_commit is not 3.
+        List<QueryResult> results = commands.run(
+                "locating the unacknowledged commits",
+                "FLUSH NO_WRITE_TO_BINLOG ENGINE LOGS;SELECT @@global.log_bin_basename;SHOW STATUS LIKE 'Binlog_snapshot_%'",
+                deadline);
+        Path log = dataDirectory()
+                .resolve(results.get(1).text(0, 0))
+                .resolveSibling(results.get(2).variable("Binlog_snapshot_file"));
+        try {
+            return MariadbBinlogTail.isRemovable(log, results.get(2).number("Binlog_snapshot_position", 0))
+                    ? null
+                    : "crash recovery cannot undo DDL, XA or a write to a non-transactional table";
+        } catch (IOException e) {
+            return "the binary log cannot be read (" + e + ")";
+        }
+    }
+
+    /** Commits what waits on an offline server without telling any client, and replaces offline mode with read_only. */
+    private void completeWaitingCommits(long deadline) throws EngineException {
+        String operation = "completing the unacknowledged commits";
+        commands.run(operation, MariadbOfflineMode.disconnectSql(settings(), false), deadline);
+        List<QueryResult> before = commands.run(
+                operation, "SHOW GLOBAL STATUS LIKE '" + CANCELLED_COMMITS + "';" + LOG_STATE_SQL, deadline);
+        trackCancelledCommits(before.get(0), before.get(1));
+        cancelledCommits.onFenced();
+        commands.run(operation, requiredAcksSql(0) + ";SET GLOBAL read_only=1;" + MariadbOfflineMode.DISABLE, deadline);
+        // The counter must be read before the promotion, after which its increase would count as a cancellation.
+        observer.queryReplication(operation, deadline);
+    }
+
+    /**
+     * Prepares the promotion of a server that may be offline. Its commits keep waiting for the replicas, so that a later failover can still
+     * remove them, except in these cases:
+     *
+     * <ul>
+     *   <li>It was selected with a position that includes them. Every later primary must have that, so no crash recovery may remove them.
+     *   <li>One of their sessions was killed, so that {@link #releaseCommits} could not end its wait.
+     *   <li>The server ID must be restored, which kills every session.
+     * </ul>
+     *
+     * @return true if the server is still offline
+     */
+    private boolean keepWaitingCommits(PromoteRequest request, long deadline) throws EngineException {
+        QueryResult status = offlineStatus(deadline);
+        if (status == null) {
+            return false;
+        }
+        String serverId = commands.run("reading the server ID", "SELECT @@global.server_id", deadline)
+                .get(0)
+                .text(0, 0);
+        if (request.targetPosition().isEmpty()
+                && status.text(0, 2).equals("0")
+                && (request.writerId().isEmpty() || request.writerId().equals(serverId))) {
+            return true;
+        }
+        completeWaitingCommits(deadline);
+        return false;
+    }
+
+    @Override
+    boolean locksClientsOut() {
+        return offline;
     }
 
     private void killClientSessions(ServerProcess target, long deadline) {
@@ -571,6 +634,7 @@ public final class MariadbEngine extends SqlEngine {
         String operation = "stopping the receiver thread";
         rebuilds.requireDataAllowingLogReset(operation);
         long deadline = System.nanoTime() + timeout.toNanos();
+        removeWaitingCommits(deadline);
         ServerProcess server = local.process();
         serverIds.apply(commands, server.instance(), deadline);
         recoverRelayLog(server, deadline);
@@ -684,20 +748,21 @@ public final class MariadbEngine extends SqlEngine {
     void enableWrites(PromoteRequest request, BooleanSupplier leaseValid, Duration timeout) throws EngineException {
         long deadline = System.nanoTime() + timeout.toNanos();
         requireAtMostOne(request.requiredAcks());
+        boolean commitsWait = keepWaitingCommits(request, deadline);
+        String allowWrites = commitsWait ? ALLOW_WRITES + ";" + MariadbOfflineMode.DISABLE : ALLOW_WRITES;
         ReplicaStatus status = observer.lastReplication();
         cancelledCommits.onPromoted(observer::hasApplied);
         serverIds.prepareWrites(commands, local.process().instance(), request.writerId(), deadline);
-        boolean replicasAttached = hasEnoughSyncReplicas(status, request);
-        if (!replicasAttached || !observer.hasApplied(request.targetPosition())) {
+        // A rotation would queue behind the waiting commits.
+        boolean keepsLog = commitsWait || hasEnoughSyncReplicas(status, request);
+        if (!keepsLog || !observer.hasApplied(request.targetPosition())) {
             List<QueryResult> positions = commands.run(
-                    "rotating the binary log",
-                    (replicasAttached ? "DO 0" : NEW_BINARY_LOG) + ";" + POSITIONS_SQL,
-                    deadline);
+                    "rotating the binary log", (keepsLog ? "DO 0" : NEW_BINARY_LOG) + ";" + POSITIONS_SQL, deadline);
             awaitApplied(
                     positions.get(1), request.targetPosition(), new ApplierStallDetector(), false, deadline, deadline);
         }
         if (isReceiving(status)) {
-            enableWritesThenStop(request, leaseValid, deadline);
+            enableWritesThenStop(request, allowWrites, leaseValid, deadline);
             return;
         }
         // Stop the applier first: its last transaction appears in the position just before the commit finishes, and
@@ -709,7 +774,7 @@ public final class MariadbEngine extends SqlEngine {
                         + requiredAcksSql(request.requiredAcks()),
                 deadline);
         fences.requireLease(request, leaseValid, deadline);
-        commands.run("enabling writes", ALLOW_WRITES, deadline);
+        commands.run("enabling writes", allowWrites, deadline);
     }
 
     /**
@@ -717,13 +782,14 @@ public final class MariadbEngine extends SqlEngine {
      * the stop. Both go in one request, so that an agent crash cannot leave a writable server that still sends acks to
      * another.
      */
-    private void enableWritesThenStop(PromoteRequest request, BooleanSupplier leaseValid, long deadline)
+    private void enableWritesThenStop(
+            PromoteRequest request, String allowWrites, BooleanSupplier leaseValid, long deadline)
             throws EngineException {
         String operation = "enabling writes";
         fences.requireLease(request, leaseValid, deadline);
         try {
             commands.tryRun(
-                    "STOP SLAVE SQL_THREAD;" + requiredAcksSql(request.requiredAcks()) + ";" + ALLOW_WRITES
+                    "STOP SLAVE SQL_THREAD;" + requiredAcksSql(request.requiredAcks()) + ";" + allowWrites
                             + ";STOP SLAVE",
                     Math.min(deadline, System.nanoTime() + QUERY_WAIT_NANOS));
             return;
@@ -960,6 +1026,7 @@ public final class MariadbEngine extends SqlEngine {
         } else {
             applierStopPending = false;
         }
+        removeWaitingCommits(deadline);
         evictor.awaitPendingStatement(operation, deadline);
         ServerProcess server = local.process();
         if (serverIds.apply(commands, server.instance(), deadline)) {

@@ -856,10 +856,7 @@ public final class MysqlEngine extends SqlEngine {
                 "SELECT @@global.offline_mode",
                 System.nanoTime() + DISCONNECT_TIMEOUT_NANOS);
         if (offlineMode != null && offlineMode.get(0).text(0, 0).equals("1")) {
-            local.kill(
-                    server,
-                    "its clients are disconnected, but commits that will never be acknowledged block super_read_only; it must"
-                            + " be restarted");
+            throw killForWaitingCommits(server);
         }
     }
 

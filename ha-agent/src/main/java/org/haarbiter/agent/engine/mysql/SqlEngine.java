@@ -93,6 +93,7 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
     private final SqlHousekeeper housekeeper;
     private final OriginalsRecorder originals;
     private final SqlPreparer preparer;
+    private final ServerStarter starter;
 
     /** The server process that was drained and not promoted since; empty for none. */
     private volatile String drainedInstance = "";
@@ -133,6 +134,7 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
         this.runningEvents = new RunningEvents(local);
         this.originals = new OriginalsRecorder(local);
         this.preparer = new SqlPreparer(local, originals, housekeeper::recheck, this::onShutdown);
+        this.starter = new ServerStarter(local);
         housekeeper.start();
     }
 
@@ -192,6 +194,23 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
 
     /** Implements {@link #finishPromotion}, except for the external channel. */
     abstract void removeOldSource(Duration timeout) throws EngineException;
+
+    /** True if the fence keeps all clients away, and a kill of their remaining sessions would complete unacknowledged commits. */
+    boolean locksClientsOut() {
+        return false;
+    }
+
+    /**
+     * Kills a former primary whose commits will never be acknowledged, so that its crash recovery can roll them back.
+     *
+     * @return the failure of the current command, for the caller to throw
+     */
+    final EngineException killForWaitingCommits(ServerProcess server) throws EngineException {
+        String reason = "it is no longer the primary, and only a restart removes its unacknowledged commits";
+        local.kill(server, reason);
+        starter.startUnlessSupervised(server);
+        return new EngineException("the server was killed: " + reason);
+    }
 
     /** Closes the resources of the specific engine. */
     void onClose() {}
@@ -538,6 +557,9 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
 
     @Override
     public final int disconnectClients(Duration timeout) throws EngineException {
+        if (locksClientsOut()) {
+            return 0;
+        }
         try {
             return writeResolver.disconnectApplications(
                     commands.connection(), local.process(), System.nanoTime() + timeout.toNanos());
@@ -602,6 +624,7 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
     public final void close() {
         housekeeper.requestStop();
         onClose();
+        starter.close();
         stallResolver.close();
         local.exitHandler().close();
         housekeeper.wakeUp();

@@ -278,7 +278,7 @@ final class SqlObserver implements AutoCloseable {
                         status,
                         hasSource ? lagEstimator.lagMillis(nowNanos) : -1,
                         hasSource ? lagEstimator.lastSeenMillis(nowNanos) : -1,
-                        status == null || status.semiSync().syncReplicas() < 0 ? -1 : lagEstimator.waitingMillis(),
+                        status == null || status.semiSync().syncReplicas() < 0 ? -1 : waitingMillis(probe, status),
                         problems,
                         new CheckResults(
                                 blockers,
@@ -293,6 +293,13 @@ final class SqlObserver implements AutoCloseable {
         return frequentResults.isLastResort() || slowResults.isLastResort()
                 ? observation.withPriority(Observation.LAST_PRIORITY)
                 : observation;
+    }
+
+    /** On a fenced server a waiting commit counts from the first probe, because a seal would kill the server. */
+    private long waitingMillis(ProbeResult probe, ReplicaStatus status) {
+        return Math.max(
+                lagEstimator.waitingMillis(),
+                !probe.writable() && status.semiSync().waitingCommits() > 0 ? 1 : 0);
     }
 
     private void verifyLog(ServerProcess server, boolean writable, long deadline) throws MysqlException {

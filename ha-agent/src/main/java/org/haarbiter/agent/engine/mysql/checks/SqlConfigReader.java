@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.TreeMap;
+import org.haarbiter.agent.engine.mysql.client.MariadbOfflineMode;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.common.model.ConfigSnapshot;
 import org.haarbiter.common.model.Problem;
@@ -82,8 +83,8 @@ public final class SqlConfigReader {
             "SELECT LOWER(GROUP_CONCAT(VARIABLE_NAME ORDER BY VARIABLE_NAME SEPARATOR ', ')) FROM"
                     + " information_schema.SYSTEM_VARIABLES WHERE GLOBAL_VALUE_ORIGIN='SQL' AND VARIABLE_NAME IN ('"
                     + String.join("','", COMPARED_VARIABLES)
-                    // The agent itself sometimes raises max_connections.
-                    + "') AND VARIABLE_NAME<>'MAX_CONNECTIONS'";
+                    // The agent itself sometimes changes these two.
+                    + "') AND VARIABLE_NAME NOT IN ('MAX_CONNECTIONS','INIT_CONNECT')";
 
     private SqlConfigReader() {}
 
@@ -113,6 +114,7 @@ public final class SqlConfigReader {
         for (int i = 0; i < variables.size(); i++) {
             settings.put(variables.text(i, 0), variables.text(i, 1));
         }
+        settings.computeIfPresent("init_connect", (name, value) -> MariadbOfflineMode.configuredPart(value));
         settings.put(ConfigSnapshot.TIME_ZONE, results.get(1).text(0, 0));
         settings.put(ConfigSnapshot.TIME_ZONE_NAMES, results.get(1).text(0, 1));
         QueryResult pluginRows = results.get(2);

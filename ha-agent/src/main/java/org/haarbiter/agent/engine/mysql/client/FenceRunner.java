@@ -91,49 +91,53 @@ public final class FenceRunner implements AutoCloseable {
             ResumableQuery query,
             long deadline,
             GracePeriod gracePeriod) {
-        long start = System.nanoTime();
-        MysqlException error = runFenceQuery(useFirst, server, query, deadline);
-        while (error != null && gracePeriod.remainingNanos() > 0 && server.pollExit() == null) {
-            if (error.kind() != MysqlException.Kind.TIMEOUT) {
-                LockSupport.parkNanos(RETRY_DELAY_NANOS);
-            }
-            error = runFenceQuery(
-                    useFirst,
-                    server,
-                    query,
-                    System.nanoTime() + Math.min(GRACE_POLL_NANOS, gracePeriod.remainingNanos()));
-        }
-        long micros = (System.nanoTime() - start) / 1_000;
-        if (error == null) {
-            LOG.info("{}: done in {} us", step, micros);
-        } else {
-            LOG.warn("{}: {} after {} us", step, error.getMessage(), micros);
-        }
-        return error == null;
+        return queryWithRetries(step, useFirst, server, query, deadline, gracePeriod) != null;
     }
 
-    private @Nullable MysqlException runFenceQuery(
-            boolean useFirst, ServerProcess server, ResumableQuery query, long deadline) {
-        ReconnectingMysqlConnection connection = useFirst ? firstFenceConnection : secondFenceConnection;
-        try {
-            if (connection.isInUse()) {
-                // The agent itself is using the connection; that delay must not count against the server.
-                try (ReconnectingMysqlConnection tempConnection = new ReconnectingMysqlConnection(local.settings())) {
-                    tempConnection.run(server, query, deadline);
+    /** As {@link #attemptWithRetries}, but returns the results; null after a failure. */
+    public @Nullable List<QueryResult> queryWithRetries(
+            String step,
+            boolean useFirst,
+            ServerProcess server,
+            ResumableQuery query,
+            long deadline,
+            GracePeriod gracePeriod) {
+        long start = System.nanoTime();
+        long attemptDeadline = deadline;
+        while (true) {
+            try {
+                List<QueryResult> results = runFenceQuery(useFirst, server, query, attemptDeadline);
+                LOG.info("{}: done in {} us", step, (System.nanoTime() - start) / 1_000);
+                return results;
+            } catch (MysqlException e) {
+                if (gracePeriod.remainingNanos() <= 0 || server.pollExit() != null) {
+                    LOG.warn("{}: {} after {} us", step, e.getMessage(), (System.nanoTime() - start) / 1_000);
                     return null;
                 }
-            }
-            try {
-                connection.run(server, query, deadline);
-            } catch (MysqlException e) {
-                if (e.kind() != MysqlException.Kind.CONNECTION_LOST || server.pollExit() != null) {
-                    throw e;
+                if (e.kind() != MysqlException.Kind.TIMEOUT) {
+                    LockSupport.parkNanos(RETRY_DELAY_NANOS);
                 }
-                connection.run(server, query, deadline);
             }
-            return null;
+            attemptDeadline = System.nanoTime() + Math.min(GRACE_POLL_NANOS, gracePeriod.remainingNanos());
+        }
+    }
+
+    private List<QueryResult> runFenceQuery(boolean useFirst, ServerProcess server, ResumableQuery query, long deadline)
+            throws MysqlException {
+        ReconnectingMysqlConnection connection = useFirst ? firstFenceConnection : secondFenceConnection;
+        if (connection.isInUse()) {
+            // The agent itself is using the connection; that delay must not count against the server.
+            try (ReconnectingMysqlConnection tempConnection = new ReconnectingMysqlConnection(local.settings())) {
+                return tempConnection.run(server, query, deadline);
+            }
+        }
+        try {
+            return connection.run(server, query, deadline);
         } catch (MysqlException e) {
-            return e;
+            if (e.kind() != MysqlException.Kind.CONNECTION_LOST || server.pollExit() != null) {
+                throw e;
+            }
+            return connection.run(server, query, deadline);
         }
     }
 

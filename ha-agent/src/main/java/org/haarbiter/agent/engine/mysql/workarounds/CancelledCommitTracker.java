@@ -31,7 +31,7 @@ public final class CancelledCommitTracker {
     /** True while {@link #position} exists only in memory. */
     private volatile boolean unwritten;
 
-    /** True while the agent's own fence kills sessions, whose clients it has disconnected first. */
+    /** True once the agent itself completes commits, whose clients it has disconnected first. */
     private boolean fenced;
 
     /** Reads the record of a previous agent, if any. */
@@ -105,7 +105,7 @@ public final class CancelledCommitTracker {
         fenced = false;
     }
 
-    /** Ignores the counter until the next promotion. Call it after an {@link #update}, and before the fence's first kill. */
+    /** Ignores the counter until the next promotion. Call it after an {@link #update}, and before the agent completes any commit. */
     public synchronized void onFenced() {
         fenced = true;
     }

@@ -4,6 +4,7 @@ import java.util.List;
 import org.haarbiter.agent.engine.mysql.checks.EventScheduler;
 import org.haarbiter.agent.engine.mysql.checks.ProblemCollector;
 import org.haarbiter.agent.engine.mysql.checks.RunningEvents;
+import org.haarbiter.agent.engine.mysql.client.MariadbOfflineMode;
 import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
@@ -16,8 +17,10 @@ import org.haarbiter.common.model.ProblemCode;
  * Thread-safe.
  */
 public final class MariadbScheduler {
+    private static final String IS_FENCED = "@@global.read_only OR " + MariadbOfflineMode.IS_ON;
+
     /** Turns the scheduler on only if the server is still writable, so that a concurrent fence wins. */
-    private static final String FOLLOW_READ_ONLY = "SET GLOBAL event_scheduler=IF(@@global.read_only, 0, 1)";
+    private static final String FOLLOW_READ_ONLY = "SET GLOBAL event_scheduler=IF(" + IS_FENCED + ", 0, 1)";
 
     private final RunningEvents runningEvents;
 
@@ -83,7 +86,7 @@ public final class MariadbScheduler {
             throws MysqlException {
         long ended = endedSuspensions();
         List<QueryResult> results = session.run(
-                "SELECT @@global.read_only, @@global.event_scheduler;" + EventScheduler.COUNT_ACTIVE_SQL, deadline);
+                "SELECT " + IS_FENCED + ", @@global.event_scheduler;" + EventScheduler.COUNT_ACTIVE_SQL, deadline);
         boolean primary = results.get(0).text(0, 0).equals("0");
         boolean running = results.get(0).text(0, 1).equals("ON");
         long events = results.get(1).number(0, "COUNT(*)", 0);

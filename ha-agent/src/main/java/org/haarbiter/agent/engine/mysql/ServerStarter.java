@@ -1,0 +1,57 @@
+package org.haarbiter.agent.engine.mysql;
+
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import org.haarbiter.agent.engine.EngineException;
+import org.haarbiter.agent.engine.mysql.client.LocalServer;
+import org.haarbiter.agent.process.ServerProcess;
+import org.haarbiter.common.os.DaemonThreads;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Runs {@code server.start-command} for a server that the agent has killed in order to restart it. Thread-safe. */
+final class ServerStarter implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(ServerStarter.class);
+
+    /** Longer than the 5 s after which systemd restarts MariaDB. */
+    private static final long SUPERVISOR_GRACE_SECONDS = 10;
+
+    private static final long COMMAND_TIMEOUT_NANOS = TimeUnit.HOURS.toNanos(1);
+
+    private final LocalServer local;
+    private final CountDownLatch closed = new CountDownLatch(1);
+
+    ServerStarter(LocalServer local) {
+        this.local = local;
+    }
+
+    /** Starts the server once, unless another process has replaced the killed one by the end of the grace period. Does not block. */
+    void startUnlessSupervised(ServerProcess killed) {
+        DaemonThreads.create("server-start", () -> startAfterGrace(killed)).start();
+    }
+
+    private void startAfterGrace(ServerProcess killed) {
+        try {
+            // A large server takes long to free its memory.
+            do {
+                if (closed.await(SUPERVISOR_GRACE_SECONDS, TimeUnit.SECONDS)) {
+                    return;
+                }
+            } while (killed.equals(local.monitor().server()) && !killed.hasFullyExited());
+            // A later process that is down has been stopped on purpose, as by a rebuild.
+            if (killed.equals(local.monitor().server()) && !local.isRunning()) {
+                LOG.warn("no supervisor has restarted the killed server: running server.start-command");
+                local.settings().rebuild().commands().start(System.nanoTime() + COMMAND_TIMEOUT_NANOS);
+            }
+        } catch (EngineException e) {
+            LOG.error("cannot start the server, so an operator must: {}", e.getMessage());
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    @Override
+    public void close() {
+        closed.countDown();
+    }
+}

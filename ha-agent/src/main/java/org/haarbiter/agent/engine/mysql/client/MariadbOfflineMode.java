@@ -1,0 +1,59 @@
+package org.haarbiter.agent.engine.mysql.client;
+
+/**
+ * The statements that give MariaDB an equivalent of MySQL's {@code offline_mode}. Commits that wait for an ack block {@code read_only}.
+ * Ending their wait would commit them, and a replaced primary would then have errant transactions. So a fence leaves them waiting, and puts
+ * a failing statement in front of {@code init_connect}. That rejects every account without CONNECTION ADMIN, including the replicas'.
+ *
+ * <p>Invariant: an offline server completes no commit for a client. One commit waits for an ack, all later ones queue behind it, no replica
+ * can connect to acknowledge it, and no client to cancel it. The mode is stored in the server, so it outlasts the agent, but not a restart.
+ */
+public final class MariadbOfflineMode {
+    private static final String MESSAGE = "fenced by ha-agent";
+    private static final String REJECTION = "SIGNAL SQLSTATE 'HY000' SET MESSAGE_TEXT='" + MESSAGE + "';";
+    private static final String WAITS = "STATE LIKE 'Waiting for semi-sync ACK%'";
+    private static final String COMMITS = "(" + WAITS + " OR STATE IN ('Commit','Writing to binlog'))";
+
+    /** The expression that is 1 in offline mode, and 0 otherwise. */
+    public static final String IS_ON = "(LOCATE('" + MESSAGE + "', @@global.init_connect)>0)";
+
+    /** Ends offline mode, and leaves the operator's {@code init_connect}. */
+    public static final String DISABLE =
+            "SET GLOBAL init_connect=REPLACE(@@global.init_connect, " + SqlLiterals.quote(REJECTION) + ", '')";
+
+    /** Queries whether the server is offline, whether a commit waits for an ack, and whether the session of a commit was killed. */
+    public static final String STATUS_SQL =
+            "SELECT " + IS_ON + ", " + exists(WAITS) + ", " + exists("COMMAND='Killed' AND " + COMMITS);
+
+    private MariadbOfflineMode() {}
+
+    private static String exists(String condition) {
+        return "EXISTS (SELECT 1 FROM information_schema.PROCESSLIST WHERE " + condition + ")";
+    }
+
+    /**
+     * Disconnects the clients. If a commit waits for an ack, it first enters offline mode, and disconnects the replicas too. It is one
+     * statement, so that an agent crash cannot leave an offline server with its sessions. The last result is {@link #IS_ON}.
+     *
+     * <p>KILL SOFT closes a connection without ending its session's wait. No later kill can end that wait either, which the release of a
+     * commit whose ack was lost relies on.
+     *
+     * @param connectionsReset true if the TCP connections have been reset, so that their commits need no kill
+     */
+    public static String disconnectSql(MysqlSettings settings, boolean connectionsReset) {
+        // The syntax of a block depends on the mode.
+        return "SET SESSION sql_mode='';BEGIN NOT ATOMIC DECLARE CONTINUE HANDLER FOR " + MysqlException.NO_SUCH_SESSION
+                + " BEGIN END; IF NOT " + IS_ON + " AND " + exists(WAITS) + " THEN SET GLOBAL init_connect=CONCAT("
+                + SqlLiterals.quote(REJECTION) + ", @@global.init_connect); END IF;"
+                + " FOR s IN (SELECT ID FROM information_schema.PROCESSLIST WHERE USER NOT IN ("
+                + SqlLiterals.quote(settings.agent().user())
+                + ",'system user','event_scheduler','unauthenticated user','') AND (COMMAND<>'Binlog Dump' OR " + IS_ON
+                + ")" + (connectionsReset ? " AND NOT (HOST LIKE '%:%' AND COALESCE(" + COMMITS + ", 0))" : "")
+                + ") DO KILL SOFT s.ID; END FOR; END;SELECT " + IS_ON;
+    }
+
+    /** A value of {@code init_connect} as the operator has set it. */
+    public static String configuredPart(String initConnect) {
+        return initConnect.replace(REJECTION, "");
+    }
+}
