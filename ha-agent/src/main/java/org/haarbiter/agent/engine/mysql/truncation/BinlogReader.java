@@ -36,7 +36,16 @@ final class BinlogReader implements AutoCloseable {
     private static final int FLAGS_OFFSET = 17;
     private static final int IN_USE_FLAG = 1;
     private static final int CHECKSUM_BYTES = 4;
-    private static final int BUFFER_BYTES = 64 * 1024;
+
+    /** Holds the first block of a compressed transaction, which has up to 128 KiB. */
+    private static final int BUFFER_BYTES = 132 * 1024;
+
+    /** More than the event that begins a transaction. */
+    private static final int FIRST_EVENT_BYTES = 4096;
+
+    private static final int PAYLOAD_HEADER_END = 0;
+    private static final int PAYLOAD_COMPRESSION = 2;
+    private static final int COMPRESSION_ZSTD = 0;
     private static final int QUERY_FIXED_BYTES = 13;
     private static final int STATUS_DDL_XID = 17;
 
@@ -174,6 +183,32 @@ final class BinlogReader implements AutoCloseable {
     String statement() {
         int from = statusEnd() + unsigned(body.get(8)) + 1;
         return text(from, body.limit() - from);
+    }
+
+    /**
+     * The statement that begins a compressed transaction, as {@link #statement} would return it.
+     *
+     * @throws IOException if it cannot be decompressed
+     */
+    String firstCompressedStatement() throws IOException {
+        // Each field of the header is a type, a length and a value. The first two are small, and so take one byte each.
+        int at = 0;
+        for (; body.get(at) != PAYLOAD_HEADER_END; at = endOfCounted(at + 1)) {
+            if (body.get(at) == PAYLOAD_COMPRESSION && body.get(at + 2) != COMPRESSION_ZSTD) {
+                throw new IOException("the transaction at " + start + " is not compressed with zstd");
+            }
+        }
+        byte[] bytes = Zstd.decompressPrefix(bodyBytes, at + 1, body.limit() - at - 1, FIRST_EVENT_BYTES);
+        ByteBuffer event = ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN);
+        if (event.get(4) != QUERY) {
+            throw new IOException("the compressed transaction at " + start + " does not begin with a statement");
+        }
+        int from = HEADER_BYTES
+                + QUERY_FIXED_BYTES
+                + Short.toUnsignedInt(event.getShort(HEADER_BYTES + 11))
+                + unsigned(event.get(HEADER_BYTES + 8))
+                + 1;
+        return new String(bytes, from, event.getInt(9) - from, StandardCharsets.ISO_8859_1);
     }
 
     /** False if {@link #statement} returns only the beginning. */

@@ -92,27 +92,36 @@ record BinlogTail(long headerBytes, long offset, MysqlGtidSet gtids) {
         if (!reader.next()) {
             return false;
         }
-        if (reader.type() != BinlogReader.QUERY) {
-            throw unsupported(gtid, "is compressed, or of an unknown kind");
+        // MySQL compresses a transaction as a whole, and only if it consists of row changes in transactional tables.
+        boolean compressed = reader.type() == BinlogReader.COMPRESSED_TRANSACTION;
+        if (!compressed && reader.type() != BinlogReader.QUERY) {
+            throw unsupported(gtid, "is of an unknown kind");
         }
-        String first = reader.statement();
+        String first = firstStatement(reader);
         if (first.equals("BEGIN")) {
-            return readRows(reader, gtid, BinlogReader.XID);
+            return compressed || readRows(reader, gtid, BinlogReader.XID);
         }
         if (recoversXa && first.startsWith(XA_START)) {
             xaStarts.add(first);
-            return readRows(reader, gtid, BinlogReader.XA_PREPARE);
+            return compressed || readRows(reader, gtid, BinlogReader.XA_PREPARE);
         }
         // Not XA ROLLBACK: recovery completes an interrupted rollback without recording its GTID.
         if (recoversXa && first.startsWith("XA COMMIT ")) {
             return true;
         }
-        if (reader.isAtomicDdl()
+        if (!compressed
+                && reader.isAtomicDdl()
                 && reader.isStatementComplete()
                 && !EXTERNAL_DDL.matcher(first).find()) {
             return true;
         }
         throw unsupported(gtid, "is a statement that crash recovery cannot undo");
+    }
+
+    private static String firstStatement(BinlogReader reader) throws IOException {
+        return reader.type() == BinlogReader.COMPRESSED_TRANSACTION
+                ? reader.firstCompressedStatement()
+                : reader.statement();
     }
 
     private static boolean readRows(BinlogReader reader, String gtid, int lastType) throws IOException {
@@ -143,10 +152,8 @@ record BinlogTail(long headerBytes, long offset, MysqlGtidSet gtids) {
     private static void requireUnusedXids(Path log, long offset, Set<String> xaStarts) throws IOException {
         try (BinlogReader reader = BinlogReader.open(log)) {
             while (reader.next() && reader.start() < offset) {
-                if (reader.type() == BinlogReader.COMPRESSED_TRANSACTION
-                        || (reader.type() == BinlogReader.QUERY
-                                && xaStarts.contains(
-                                        reader.statement().replaceFirst("^XA (COMMIT|ROLLBACK) ", XA_START)))) {
+                if ((reader.type() == BinlogReader.COMPRESSED_TRANSACTION || reader.type() == BinlogReader.QUERY)
+                        && xaStarts.contains(firstStatement(reader).replaceFirst("^XA (COMMIT|ROLLBACK) ", XA_START))) {
                     throw new IOException(
                             "an XA transaction that the primary is missing may reuse the XID at " + reader.start());
                 }

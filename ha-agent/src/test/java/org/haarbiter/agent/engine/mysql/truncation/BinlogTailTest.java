@@ -78,6 +78,23 @@ class BinlogTailTest {
                 .isEqualTo(new BinlogTail(events(logUpTo(0)).get(1), logUpTo(1).length, gtids("2-8")));
     }
 
+    /** Transaction 15 is compressed, and 16 is an XA transaction whose XID it might have hidden. */
+    @Test
+    void findsCompressedTransactionAndLooksInsideEarlierOnes() throws IOException {
+        assertThat(find(logUpTo(17), "1-14")).extracting(BinlogTail::gtids).isEqualTo(gtids("15-17"));
+        assertThat(find(logUpTo(17), "1-15")).extracting(BinlogTail::gtids).isEqualTo(gtids("16-17"));
+    }
+
+    @Test
+    void rejectsDamagedCompressedTransactionWithValidChecksum() throws IOException {
+        byte[] log = logUpTo(15);
+        List<Integer> events = events(log);
+        int payload = events.get(events.size() - 1);
+        Arrays.fill(log, payload + 40, log.length, (byte) 0xff);
+        repairChecksum(log, payload, length(log, payload));
+        assertThatThrownBy(() -> find(log, "1-14")).hasMessageContaining("compressed transaction is damaged");
+    }
+
     @Test
     void findsNothingIfPrimaryHasEverythingOrServerClosedTheFile() throws IOException {
         byte[] log = logUpTo(8);
@@ -96,8 +113,6 @@ class BinlogTailTest {
         "12, 1-11, :12 is not a row-based InnoDB",
         "13, 1-12, :13 is a statement that",
         "14, 1-13, :14 is not a row-based InnoDB",
-        "15, 1-14, :15 is compressed",
-        "16, 1-15, may reuse the XID",
         "18, 1-16, expected a GTID without a tag"
     })
     void rejectsWhatRecoveryWouldNotUndo(int transactions, String primaryHas, String reason) {
