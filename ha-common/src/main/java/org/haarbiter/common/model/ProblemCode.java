@@ -18,6 +18,7 @@ public enum ProblemCode {
     REBUILD_IN_PROGRESS,
     REBUILD_INCOMPLETE,
     TRUNCATION_UNVERIFIED,
+    TRUNCATION_UNAVAILABLE,
     CONNECTION_NOT_SECURE,
 
     // The agent and its host

@@ -380,7 +380,7 @@ public final class MariadbEngine extends SqlEngine {
             checks.runAdvisory(
                     "own transactions",
                     (session, deadline, found) ->
-                            LocalGtidSkipper.skip(settings().dataDirectory(), rebuilds.tools(), session));
+                            LocalGtidSkipper.skip(settings().dataDirectory(), rebuilds, session));
         }
     }
 

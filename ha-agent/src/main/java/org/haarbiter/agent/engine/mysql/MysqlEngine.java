@@ -1,11 +1,13 @@
 package org.haarbiter.agent.engine.mysql;
 
 import java.io.IOException;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.function.BooleanSupplier;
 import java.util.regex.Pattern;
 import org.haarbiter.agent.engine.EngineException;
+import org.haarbiter.agent.engine.ErrantTransactions;
 import org.haarbiter.agent.engine.FollowRequest;
 import org.haarbiter.agent.engine.GracePeriod;
 import org.haarbiter.agent.engine.LogTruncator;
@@ -54,7 +56,7 @@ public final class MysqlEngine extends SqlEngine {
     private static final long QUERY_WAIT_NANOS = 20_000_000;
     private static final long DISCONNECT_TIMEOUT_NANOS = 100_000_000;
     private static final long STOP_TIMEOUT_NANOS = 100_000_000;
-    private static final long TRUNCATOR_QUERY_TIMEOUT_NANOS = 2_000_000_000L;
+    private static final long QUERY_TIMEOUT_NANOS = 2_000_000_000L;
     private static final long WAIT_STEP_MILLIS = 200;
 
     /**
@@ -120,7 +122,7 @@ public final class MysqlEngine extends SqlEngine {
         super(settings, SqlDialect.MYSQL, new MysqlChannels());
         this.truncator = new BinlogTruncator(
                 settings.dataDirectory(), settings.rebuild().stateDirectory(), rebuilds.marker(), sql -> {
-                    long deadline = System.nanoTime() + TRUNCATOR_QUERY_TIMEOUT_NANOS;
+                    long deadline = System.nanoTime() + QUERY_TIMEOUT_NANOS;
                     try (MysqlConnection session = local.openSession(deadline)) {
                         return session.run(sql, deadline).get(0);
                     }
@@ -788,6 +790,22 @@ public final class MysqlEngine extends SqlEngine {
                     operation + errant + ": " + unapplied + unappliedMessage(status, "STOP REPLICA; RESET REPLICA"));
         }
         return new MysqlErrantTransactions(errant);
+    }
+
+    /** Offline mode rejects the replication account, and the agent's account may not read the logs. */
+    @Override
+    @Nullable
+    ErrantTransactions runExport(List<Path> logs, long deadline, Export export) throws EngineException {
+        if (!ErrantTransactionExporter.needsServer(logs)) {
+            return export.run();
+        }
+        String operation = "exporting the errant transactions through the server";
+        try {
+            commands.run(operation, READ_ONLY + ";" + ALLOW_READS, deadline);
+            return export.run();
+        } finally {
+            commands.run(operation, "SET GLOBAL offline_mode=1", System.nanoTime() + QUERY_TIMEOUT_NANOS);
+        }
     }
 
     @Override

@@ -595,7 +595,8 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
             logs.add(base.resolveSibling(logNames.text(i, 0)));
         }
         if (rebuilds.marker().isLogReset()) {
-            return rebuilds.exportResetLogs(probe.serverId(), logs, directory, deadline);
+            return runExport(
+                    logs, deadline, () -> rebuilds.exportResetLogs(probe.serverId(), logs, directory, deadline));
         }
         if (status.receiver() != ReplicaStatus.ReceiverState.STOPPED) {
             throw new EngineException(
@@ -604,8 +605,22 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
         ErrantTransactionExporter.Selection selection = errantTransactions(primaryPosition, probe, status, deadline);
         return selection == null
                 ? null
-                : new ErrantTransactionExporter(rebuilds.tools(), selection)
-                        .export(probe.serverId(), logs, directory, deadline);
+                : runExport(
+                        logs,
+                        deadline,
+                        () -> rebuilds.exporter(selection).export(probe.serverId(), logs, directory, deadline));
+    }
+
+    /** An export of errant transactions. */
+    interface Export {
+        @Nullable
+        ErrantTransactions run() throws EngineException;
+    }
+
+    /** Runs an export from these logs of the fenced server, which may have to log in as a replica. */
+    @Nullable
+    ErrantTransactions runExport(List<Path> logs, long deadline, Export export) throws EngineException {
+        return export.run();
     }
 
     @Override

@@ -6,6 +6,7 @@ import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
+import org.haarbiter.agent.engine.mysql.truncation.Zstd;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.Severity;
@@ -61,6 +62,7 @@ public final class MysqlEligibilityChecks {
         if (needsScheduler) {
             checks.runAdvisory("event scheduler", MysqlEligibilityChecks::checkScheduler);
         }
+        checks.runAdvisory("binary log encoding", MysqlEligibilityChecks::checkLogEncoding);
         checks.runAdvisory("redo log status", MysqlEligibilityChecks::checkRedoLog);
         if (hasSource) {
             checks.runAdvisory(
@@ -109,6 +111,27 @@ public final class MysqlEligibilityChecks {
         List<QueryResult> results = session.run(SCHEDULER_SQL + ";" + EventScheduler.COUNT_ACTIVE_SQL, deadline);
         if (results.get(0).variable("event_scheduler").equals("OFF")) {
             EventScheduler.reportSchedulerOff(results.get(1), found);
+        }
+    }
+
+    /** Reports a binary log in which the agent could not find the unacknowledged transactions. */
+    private static void checkLogEncoding(MysqlConnection session, long deadline, ProblemCollector found)
+            throws MysqlException {
+        QueryResult settings = session.run(
+                        "SELECT @@global.binlog_encryption, @@global.binlog_transaction_compression", deadline)
+                .get(0);
+        String consequence =
+                ", so the agent cannot remove unacknowledged transactions. After a failover under load, this server needs a rebuild if it was the primary.";
+        if (settings.text(0, 0).equals("1")) {
+            found.addProblem(Problem.info(
+                    ProblemCode.TRUNCATION_UNAVAILABLE,
+                    "binlog_encryption is ON" + consequence,
+                    "Set the group's rebuild policy to automatic, or encrypt the file system instead."));
+        } else if (settings.text(0, 1).equals("1") && Zstd.loadError() != null) {
+            found.addProblem(Problem.warning(
+                    ProblemCode.TRUNCATION_UNAVAILABLE,
+                    "binlog_transaction_compression is ON and " + Zstd.loadError() + consequence,
+                    "Install libzstd on the agent's host, and restart the agent."));
         }
     }
 

@@ -22,10 +22,20 @@ import java.util.TreeMap;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.ErrantTransactions;
 import org.haarbiter.agent.engine.disk.DurableFiles;
+import org.haarbiter.agent.engine.mysql.client.BinlogEncryption;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.settings.Credentials;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
-/** Exports errant transactions from the binary logs to a file. The file is created atomically. */
+/**
+ * Exports errant transactions from the binary logs to a file. The file is created atomically. Only the server can decrypt its logs, so
+ * encrypted ones are read through it, as a replica would.
+ */
 public final class ErrantTransactionExporter {
+    private static final Logger LOG = LoggerFactory.getLogger(ErrantTransactionExporter.class);
+
     private static final String OPERATION = "exporting the errant transactions";
     private static final FileAttribute<Set<PosixFilePermission>> DIRECTORY_PERMISSIONS =
             PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------"));
@@ -33,12 +43,14 @@ public final class ErrantTransactionExporter {
             PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"));
 
     /** Reads only the first events of a binary log, which hold the GTID state before its first transaction. */
-    private static final String[] HEADER_OPTIONS = {"--stop-position=1024"};
+    private static final List<String> HEADER_OPTIONS = List.of("--stop-position=1024");
 
     private static final int MAX_LINE_PREFIX = 200;
 
     private final ExternalTools tools;
     private final Selection selection;
+    private final HostPort server;
+    private final Credentials replicationAccount;
 
     /** The transactions to export, and how to recognize them in the program's output. */
     public interface Selection {
@@ -102,7 +114,10 @@ public final class ErrantTransactionExporter {
         }
     }
 
-    public ErrantTransactionExporter(ExternalTools tools, Selection selection) {
+    ErrantTransactionExporter(
+            ExternalTools tools, Selection selection, HostPort server, Credentials replicationAccount) {
+        this.server = server;
+        this.replicationAccount = replicationAccount;
         this.tools = tools;
         this.selection = selection;
     }
@@ -153,13 +168,54 @@ public final class ErrantTransactionExporter {
                 "# Transactions of server " + serverId + " that the primary didn't have: " + selection.key() + "\n",
                 StandardCharsets.UTF_8,
                 StandardOpenOption.APPEND);
-        List<String> command = new ArrayList<>(List.of(program.toString(), ExternalTools.NO_DEFAULTS));
-        command.addAll(selection.options());
-        for (Path log : logs) {
-            command.add(log.toString());
-        }
-        ExternalTools.run(OPERATION, command, partialFile, deadlineNanos);
+        print(OPERATION, program, selection.options(), logs, partialFile, deadlineNanos);
         return summarize(partialFile);
+    }
+
+    /**
+     * Appends the program's output to a file.
+     *
+     * @param logs one log, or all from one of them to the newest
+     */
+    private void print(
+            String operation, Path program, List<String> options, List<Path> logs, Path output, long deadlineNanos)
+            throws EngineException {
+        List<String> command = new ArrayList<>(List.of(program.toString(), ExternalTools.NO_DEFAULTS));
+        command.addAll(options);
+        if (!needsServer(logs)) {
+            logs.forEach(log -> command.add(log.toString()));
+            ExternalTools.run(operation, command, output, deadlineNanos);
+            return;
+        }
+        command.addAll(List.of(
+                "--read-from-remote-server",
+                "--protocol=TCP",
+                "--host=" + server.host(),
+                "--port=" + server.port(),
+                "--user=" + replicationAccount.user()));
+        command.addAll(tools.localLoginOptions());
+        if (logs.size() > 1) {
+            // Given several logs and a GTID to start at, mariadb-binlog reads only the first.
+            command.add("--to-last-log");
+        }
+        command.add(String.valueOf(logs.get(0).getFileName()));
+        ExternalTools.run(
+                operation, command, Map.of("MYSQL_PWD", replicationAccount.password()), output, deadlineNanos);
+    }
+
+    /** True if one of the logs is encrypted, or cannot be opened by the agent. */
+    public static boolean needsServer(List<Path> logs) {
+        for (Path log : logs) {
+            try {
+                if (BinlogEncryption.isEncrypted(log)) {
+                    return true;
+                }
+            } catch (IOException e) {
+                LOG.info("reading the binary logs through the server: {}", e.getMessage());
+                return true;
+            }
+        }
+        return false;
     }
 
     /** The index of the newest log whose header lists no errant transaction; 0 if there is no such log. */
@@ -168,10 +224,13 @@ public final class ErrantTransactionExporter {
         for (int i = logs.size() - 1; i >= 0; i--) {
             Path output = ExternalTools.createTempFile("log");
             try {
-                List<String> command = new ArrayList<>(List.of(program.toString(), ExternalTools.NO_DEFAULTS));
-                command.addAll(List.of(HEADER_OPTIONS));
-                command.add(logs.get(i).toString());
-                ExternalTools.run(OPERATION + ": reading " + logs.get(i), command, output, deadlineNanos);
+                print(
+                        OPERATION + ": reading " + logs.get(i),
+                        program,
+                        HEADER_OPTIONS,
+                        List.of(logs.get(i)),
+                        output,
+                        deadlineNanos);
                 String previousGtids = selection.previousGtids(Files.readAllLines(output, StandardCharsets.ISO_8859_1));
                 if (previousGtids != null && selection.isDisjointFrom(previousGtids)) {
                     return i;

@@ -7,6 +7,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.ServerCommands;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
@@ -88,6 +89,13 @@ public final class ExternalTools {
         }
     }
 
+    /** The options for a login to the server on this host: with TLS if it has that, and with any certificate. */
+    List<String> localLoginOptions() {
+        return dialect == SqlDialect.MARIADB
+                ? List.of("--ssl", "--skip-ssl-verify-server-cert")
+                : List.of("--get-server-public-key");
+    }
+
     /** A command line at the lowest priority. */
     static List<String> atLowPriority(List<String> command) {
         List<String> fullCommand = new ArrayList<>(NICE);
@@ -102,11 +110,19 @@ public final class ExternalTools {
      */
     public static void run(String operation, List<String> command, Path output, long deadlineNanos)
             throws EngineException {
+        run(operation, command, Map.of(), output, deadlineNanos);
+    }
+
+    /** The same with additional environment variables, which other users cannot see. */
+    static void run(
+            String operation, List<String> command, Map<String, String> environment, Path output, long deadlineNanos)
+            throws EngineException {
         Path errorLog = createTempFile("stderr");
         String name = String.valueOf(Path.of(command.get(0)).getFileName());
         try {
-            Process process = ChildProcesses.start(new ProcessBuilder(atLowPriority(command))
-                    .redirectInput(
+            ProcessBuilder builder = new ProcessBuilder(atLowPriority(command));
+            builder.environment().putAll(environment);
+            Process process = ChildProcesses.start(builder.redirectInput(
                             ProcessBuilder.Redirect.from(Path.of("/dev/null").toFile()))
                     .redirectOutput(ProcessBuilder.Redirect.appendTo(output.toFile()))
                     .redirectError(errorLog.toFile()));

@@ -167,6 +167,12 @@ public final class RebuildCoordinator {
         }
     }
 
+    /** An exporter of these transactions from the local server's logs. */
+    public ErrantTransactionExporter exporter(ErrantTransactionExporter.Selection selection) {
+        return new ErrantTransactionExporter(
+                tools, selection, local.settings().address(), local.settings().replication());
+    }
+
     /** Exports everything that the server has logged since its binary log was reset; null if there is nothing. */
     public @Nullable ErrantTransactions exportResetLogs(String serverId, List<Path> logs, Path directory, long deadline)
             throws EngineException {
@@ -178,8 +184,7 @@ public final class RebuildCoordinator {
             throw new EngineException(
                     "exporting the transactions since the log reset: reading " + newest + ": " + e, e);
         }
-        ErrantTransactions exported = new ErrantTransactionExporter(
-                        tools,
+        ErrantTransactions exported = exporter(
                         ResetLogTransactions.of(local.dialect().capabilities().protocol(), lastWrite))
                 .export(serverId, logs, directory, deadline);
         return exported.transactions() == 0 ? null : exported;

@@ -15,9 +15,9 @@ import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
-import org.haarbiter.agent.engine.mysql.rebuild.ErrantTransactionExporter;
 import org.haarbiter.agent.engine.mysql.rebuild.ExternalTools;
 import org.haarbiter.agent.engine.mysql.rebuild.MariadbErrantTransactions;
+import org.haarbiter.agent.engine.mysql.rebuild.RebuildCoordinator;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -54,7 +54,8 @@ public final class LocalGtidSkipper {
      *
      * @param session stays usable
      */
-    public static void skip(Path dataDirectory, ExternalTools tools, MysqlConnection session) throws MysqlException {
+    public static void skip(Path dataDirectory, RebuildCoordinator rebuilds, MysqlConnection session)
+            throws MysqlException {
         long deadline = System.nanoTime() + TIMEOUT_NANOS;
         List<QueryResult> results = session.run(
                 POSITIONS_SQL + ";SELECT @@global.server_id;SELECT @@global.log_bin_basename;SHOW BINARY LOGS",
@@ -68,7 +69,7 @@ public final class LocalGtidSkipper {
             logs.add(base.resolveSibling(results.get(3).text(i, 0)));
         }
         try {
-            if (errant.isEmpty() || !isHarmless(tools, errant, results.get(1).text(0, 0), logs, deadline)) {
+            if (errant.isEmpty() || !isHarmless(rebuilds, errant, results.get(1).text(0, 0), logs, deadline)) {
                 return;
             }
         } catch (EngineException | IOException e) {
@@ -89,11 +90,15 @@ public final class LocalGtidSkipper {
     }
 
     private static boolean isHarmless(
-            ExternalTools tools, MariadbErrantTransactions errant, String serverId, List<Path> logs, long deadline)
+            RebuildCoordinator rebuilds,
+            MariadbErrantTransactions errant,
+            String serverId,
+            List<Path> logs,
+            long deadline)
             throws EngineException, IOException {
         Path directory = Files.createTempDirectory("ha-agent-local-gtids-");
         try {
-            Path file = new ErrantTransactionExporter(tools, errant)
+            Path file = rebuilds.exporter(errant)
                     .export(serverId, logs, directory, deadline)
                     .file();
             try {

@@ -7,7 +7,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
+import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.position.MysqlGtidSet;
+import org.haarbiter.common.settings.Credentials;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -26,10 +28,12 @@ class ErrantTransactionExporterTest {
 
         new ErrantTransactionExporter(
                         new ExternalTools(directory, SqlDialect.MYSQL),
-                        new MysqlErrantTransactions(MysqlGtidSet.parse(GTID)))
+                        new MysqlErrantTransactions(MysqlGtidSet.parse(GTID)),
+                        new HostPort("127.0.0.1", 3306),
+                        new Credentials("repl", "secret"))
                 .export(
                         "1",
-                        List.of(directory.resolve("binlog.000001")),
+                        List.of(Files.createFile(directory.resolve("binlog.000001"))),
                         directory.resolve("exports"),
                         System.nanoTime() + MINUTES.toNanos(1));
 
