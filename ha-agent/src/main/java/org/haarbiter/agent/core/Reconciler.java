@@ -336,6 +336,9 @@ final class Reconciler {
             return null;
         }
         Step step = desiredStep(server, fullResponseNanos, goal, nowNanos);
+        if (step instanceof Step.Seal && awaitsSelection(server, goal, nowNanos)) {
+            return null;
+        }
         if (step == null || isBackingOff(step, nowNanos)) {
             runningStep = eviction.start(server, goal, nowNanos);
             return runningStep;
@@ -407,9 +410,7 @@ final class Reconciler {
             case FENCED, SEALED ->
                 state.sealedEpoch() == goal.epoch()
                         ? donorStep(goal)
-                        : awaitsSelection(server, goal, nowNanos)
-                                ? null
-                                : new Step.Seal(goal.epoch(), goal.role() == TargetRole.SEALED);
+                        : new Step.Seal(goal.epoch(), goal.role() == TargetRole.SEALED);
             case REBUILT -> rebuildStep(server, goal, (RoleGoal.Rebuild) goal.target(), nowNanos);
             case PRIMARY -> primaryStep(server, fullResponseNanos, goal, (RoleGoal.Primary) goal.target(), nowNanos);
             case DRAINED -> state.fencedEpoch() == goal.epoch() ? null : new Step.Drain(goal.epoch());

@@ -97,7 +97,7 @@ public interface Engine extends AutoCloseable {
 
     /**
      * Makes the server reject all client writes, and disconnects clients that may be waiting for an ack. Escalates from
-     * a command to disconnecting the clients to killing the process, which always works. After it returns, no further
+     * a command to disconnecting the clients to killing the process, which always works. Commits that wait for an ack keep waiting. After it returns, no further
      * write can be acknowledged. The fence survives a restart because servers are configured to start fenced.
      *
      * @param timeout the timeout for the command, for an engine that sends it over the network

@@ -32,12 +32,15 @@ class StartHookHandlerTest {
     private final List<String> calls = new ArrayList<>();
     private long nowNanos;
     private boolean dataInUse;
+    private long waitingMillis = -1;
+    private long armedEpoch;
 
     private final StartHookHandler handler = new StartHookHandler(
             new LogTruncator() {
                 @Override
                 public void arm(EpochStamp stamp) {
                     calls.add("arm");
+                    armedEpoch = stamp.epoch();
                 }
 
                 @Override
@@ -86,7 +89,7 @@ class StartHookHandlerTest {
                 new ServerStatus(state, "", "process", "", "", false),
                 new ReplicationStatus(null, false, false, "", "", -1, -1),
                 new MemberReport.Epochs(3, 3, 3, 3, 3),
-                new AckStatus(-1, 0, -1),
+                new AckStatus(-1, 0, waitingMillis),
                 MemberReport.DataStatus.COMPLETE,
                 100,
                 PeerLeaseStatus.NONE,
@@ -115,6 +118,17 @@ class StartHookHandlerTest {
         assertThat(calls).containsExactly("disarm", "arm", "release");
         run(ServerState.RUNNING, goal(TargetRole.REPLICA, 7, 5, "db2", null, 0), true);
         assertThat(calls).containsExactly("disarm", "arm", "release", "disarm");
+    }
+
+    @Test
+    void isArmedOnceForPrimaryThatWasReplacedBeforeItWasArmed() {
+        run(ServerState.RUNNING, goal(TargetRole.FENCED, 7, 4, "", null, 0), true);
+        assertThat(calls).isEmpty();
+        waitingMillis = 1;
+        run(ServerState.RUNNING, goal(TargetRole.FENCED, 7, 4, "", null, 0), true);
+        run(ServerState.RUNNING, goal(TargetRole.FENCED, 7, 5, "db2", null, 0), true);
+        assertThat(calls).containsExactly("arm");
+        assertThat(armedEpoch).isEqualTo(3);
     }
 
     @Test

@@ -323,6 +323,7 @@ final class AgentScenario {
         String barrier = null;
         String replicated = "";
         String writerId = "";
+        String selected = "";
         boolean driftPending = false;
         String[] peers = {};
         boolean released = false;
@@ -344,6 +345,7 @@ final class AgentScenario {
                 case "position" -> position = parts[1].equals("empty") ? "" : parts[1];
                 case "barrier" -> barrier = parts[1];
                 case "replicated" -> replicated = parts[1];
+                case "selected" -> selected = parts[1];
                 case "writer-id" -> writerId = parts[1];
                 case "drift-pending" -> driftPending = parts[1].equals("yes");
                 case "peers" -> peers = parts[1].split(",");
@@ -396,6 +398,9 @@ final class AgentScenario {
             case ELECT, ELECT_FORCED, TAKE_OVER -> new RoleGoal.Elect(role, Objects.requireNonNull(source), lease);
         };
         Goal goal = new Goal(term, epoch, target, "the leader's goal");
+        if (!selected.isEmpty()) {
+            goal = goal.withStamp(new EpochStamp(0, epoch, 0, 0, selected));
+        }
         if (restart) {
             goal = goal.withTask(new PreparationTask(
                     1,

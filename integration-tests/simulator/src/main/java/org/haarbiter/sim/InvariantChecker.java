@@ -61,6 +61,7 @@ final class InvariantChecker {
     static final String CLONE_ACCEPTED = "26 a clone does not replace its original";
 
     static final String WRITE_ERASED = "27 an automatic rebuild erases no acknowledged write";
+    static final String NEEDLESS_RESTART = "29 waiting commits cost only a replaced primary a restart";
     static final String REBUILDS_LIMITED = "28 concurrent rebuilds are limited";
 
     private static final long REPLICA_WAIT_NANOS = 9_900_000_000L;
@@ -230,6 +231,20 @@ final class InvariantChecker {
                     EPOCH_REUSED,
                     server.name + " accepts " + primary + " as the primary of epoch " + goal.epoch() + ", which was "
                             + before);
+        }
+    }
+
+    /**
+     * Checks the kill of a server whose commits wait: another member is selected, or the failover has been blocked for a lease.
+     *
+     * @param goal the goal when the step began that kills it
+     * @param epochNanos how long its agent had known that goal's epoch by then
+     */
+    void checkRestartNeeded(SimServer server, @Nullable Goal goal, long epochNanos) {
+        if (goal != null
+                && goal.stamp().primary().isEmpty()
+                && epochNanos < SimAgent.TIMEOUTS.leaseMillis() * 1_000_000L) {
+            throw violation(NEEDLESS_RESTART, server.name + " is killed, but may be selected in epoch " + goal.epoch());
         }
     }
 

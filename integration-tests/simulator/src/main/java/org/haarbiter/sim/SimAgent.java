@@ -114,6 +114,7 @@ final class SimAgent extends SimAgentProcess {
     private boolean probing;
     private boolean probeAgain;
     private long acceptedEpoch;
+    private long epochAcceptedNanos;
     private String lastGoal = "";
 
     /** The master that responded last. Heartbeats triggered by a state change go only to this master. */
@@ -266,6 +267,7 @@ final class SimAgent extends SimAgentProcess {
                         "2 epochs are monotonic",
                         server.name + "'s agent went from epoch " + acceptedEpoch + " to " + goal.epoch());
             }
+            epochAcceptedNanos = goal.epoch() == acceptedEpoch ? epochAcceptedNanos : clock();
             acceptedEpoch = goal.epoch();
             world.invariants.onGoalAccepted(server, goal);
             String description = goal.role() + " epoch " + goal.epoch()
@@ -488,6 +490,8 @@ final class SimAgent extends SimAgentProcess {
         final int agentIncarnation = incarnation();
         final int serverIncarnation = server.incarnation();
         final long startNanos = clock();
+        final @Nullable Goal goal = goal();
+        final long epochNanos = epochAcceptedNanos;
         final long deadline;
         boolean finished;
 
@@ -634,6 +638,9 @@ final class SimAgent extends SimAgentProcess {
         } else if (step instanceof Step.Seal) {
             running.sendStatement(() -> makeReadOnly(running, () -> server.seal(running::finish)));
         } else if (step instanceof Step.Promote promote) {
+            if (!promote.request().targetPosition().isEmpty()) {
+                running.sendStatement(server::completeWaitingCommits);
+            }
             running.sendStatement(() -> server.awaitApplied(
                     promote.request().targetPosition(),
                     deadline,
@@ -707,6 +714,8 @@ final class SimAgent extends SimAgentProcess {
                     return;
                 }
                 if (server.hasPendingCommits()) {
+                    world.invariants.checkRestartNeeded(server, running.goal, running.startNanos - running.epochNanos);
+                    world.count("killed-for-waiting-commits");
                     server.crash("killed by its agent: commits that wait for an ack block read-only mode");
                     world.supervise(server);
                 }

@@ -221,7 +221,7 @@ final class SimServer extends SimProcess {
     /** For MySQL: true if {@code relay_log_recovery} is on, as on many servers. */
     boolean relayLogRecovery;
 
-    /** For MySQL: true if {@code offline_mode} is on, which disconnects clients and replicas. */
+    /** True in offline mode, which disconnects clients and replicas. MariaDB enters it only if a fence finds waiting commits. */
     private boolean offline;
 
     /** True if the source has reported that its history and this server's have diverged. An operator sees that as a replication error. */
@@ -1193,17 +1193,12 @@ final class SimServer extends SimProcess {
         unsupervised = false;
         writable = false;
         disconnectClients();
-        if (isMysql()) {
+        if (isMysql() || hasPendingCommits()) {
             offline = true;
             disconnectReplicas();
         }
         if (isRedis()) {
             clearSource();
-        }
-        if (!isMysql()) {
-            // On MariaDB, killing a client also ends its commit's wait for acks.
-            requiredAcks = 0;
-            commitAcknowledged();
         }
         callback.complete(null);
     }
@@ -1242,12 +1237,22 @@ final class SimServer extends SimProcess {
     }
 
     void seal(Callback callback) {
+        offline &= isMysql();
         receiverEnabled = false;
         disconnectReceiver();
         if (isRedis()) {
             clearSource();
         }
         callback.complete(null);
+    }
+
+    /** Commits what waits on a fenced MariaDB server that was selected with a position that includes it. No client is told. */
+    void completeWaitingCommits() {
+        if (group.kind == ReplicationProtocol.MARIADB && offline) {
+            while (pendingCommits.size() > (committing ? 1 : 0)) {
+                pendingCommits.removeLast();
+            }
+        }
     }
 
     void awaitApplied(String targetPosition, long deadline, BooleanSupplier alive, Callback callback) {
@@ -1479,6 +1484,14 @@ final class SimServer extends SimProcess {
                 : Collections.emptySortedMap();
     }
 
+    private long waitingMillis() {
+        if (pendingCommits.isEmpty()) {
+            return 0;
+        }
+        long sinceNanos = Math.max(committedAt, pendingCommits.getFirst().sinceNanos());
+        return Math.max(writable ? 0 : 1, (eventQueue.now() - sinceNanos) / 1_000_000);
+    }
+
     /** The current observation of the running server. */
     Observation probe() {
         Observation observation = new Observation(
@@ -1494,15 +1507,7 @@ final class SimServer extends SimProcess {
                 new AckStatus(
                         attached(),
                         effectiveRequiredAcks(),
-                        pendingCommits.isEmpty()
-                                ? 0
-                                : (eventQueue.now()
-                                                - Math.max(
-                                                        committedAt,
-                                                        pendingCommits
-                                                                .getFirst()
-                                                                .sinceNanos()))
-                                        / 1_000_000,
+                        waitingMillis(),
                         waitingCommitsText(),
                         cancelledUpTo,
                         replicaConnections()),

@@ -100,8 +100,7 @@ public abstract class AssumptionContract {
     void fenceLetsNoWaitingCommitSucceed() throws Exception {
         Write write = servers.insert();
         servers.fencePrimary();
-        servers.pause();
-        assertThat(write.succeeded()).isFalse();
+        assertStillWaits(write);
     }
 
     @Test

@@ -167,6 +167,13 @@ final class MutantCatalog {
                     "if (nowNanos < 0) {"),
             mutant(
                     SeedRange.UNATTENDED,
+                    "a primary is killed for its waiting commits before another member is selected",
+                    InvariantChecker.NEEDLESS_RESTART,
+                    agent("Reconciler"),
+                    "return nowNanos < selectionDeadlineNanos;",
+                    "return false;"),
+            mutant(
+                    SeedRange.UNATTENDED,
                     "an unreachable primary is never replaced",
                     "liveness",
                     master("rules/PrimaryUnreachableRule"),

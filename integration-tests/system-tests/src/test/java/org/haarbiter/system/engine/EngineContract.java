@@ -555,8 +555,9 @@ abstract class EngineContract<S extends DatabaseServer> {
         assertThat(sealed.writable()).isFalse();
         Observation replica =
                 nodes.get(1).await("all applied", obs -> obs.applied().equals(obs.received()));
+        // Only MariaDB's crash recovery removes them without the start hook.
         assertThat(position(primary, replica.received()).covers(position(primary, sealed.received())))
-                .isFalse();
+                .isEqualTo(primary.engine.capabilities().protocol() == ReplicationProtocol.MARIADB);
     }
 
     /**

@@ -21,6 +21,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
@@ -59,11 +60,15 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 @Tag("engines")
 @Order(2)
 class MariadbEngineIT extends SqlContract {
     private static final int NOBODY_UID = 65_534;
+
+    /** The statements of {@link #startBlocked} whose clients saw a success. */
+    private final List<String> succeeded = new CopyOnWriteArrayList<>();
 
     @Override
     ReplicatedGroup<SqlServer> startGroup(Path directory, List<HostPort> addresses) throws IOException, SQLException {
@@ -211,6 +216,104 @@ class MariadbEngineIT extends SqlContract {
         for (Process client : clients) {
             assertThat(client.onExit().get(30, TimeUnit.SECONDS).exitValue()).isNotZero();
         }
+    }
+
+    /** Starts commits that wait on a primary without a replica: one for its ack, one behind it in the log, and one for the log. */
+    private void startWaitingCommits(EngineNode<SqlServer> primary) {
+        for (int id = 1; id <= 3; id++) {
+            startBlocked(primary, "INSERT INTO app.writes VALUES (" + id + ")", id);
+        }
+    }
+
+    /** Runs a statement in the background, and returns once this many sessions are in their commits. */
+    private void startBlocked(EngineNode<SqlServer> primary, String sql, int commits) {
+        ExecutorService client = Executors.newSingleThreadExecutor();
+        resources.add(client::shutdownNow);
+        client.execute(() -> {
+            try (Connection session = Jdbc.connect(primary.server.url(TestAccount.APPLICATION))) {
+                session.createStatement().execute(sql);
+                succeeded.add(sql);
+            } catch (SQLException e) {
+                System.out.println(sql + ": " + e.getMessage());
+            }
+        });
+        Polling.await(commits + " commits wait", EngineNode.TIMEOUT)
+                .until(() -> query(
+                                primary,
+                                "SELECT COUNT(*) FROM information_schema.PROCESSLIST"
+                                        + " WHERE STATE REGEXP '^(Commit|Writing to binlog|Waiting for semi)'")
+                        .equals(Integer.toString(commits)));
+    }
+
+    private EngineNode<SqlServer> startFencedWithWaitingCommits() throws Exception {
+        EngineNode<SqlServer> primary = startPrimaryWithoutReplica();
+        primary.server.executeAsRoot("SET GLOBAL init_connect='SET @a=1'");
+        startWaitingCommits(primary);
+        fence(primary);
+        primary.await("fenced", obs -> !obs.writable() && obs.waitingMillis() > 0);
+        return primary;
+    }
+
+    @Test
+    void fenceLeavesCommitsWaitingAndSealRemovesThemByRestart() throws Exception {
+        EngineNode<SqlServer> primary = startFencedWithWaitingCommits();
+        assertThatThrownBy(() -> primary.write(4)).isInstanceOf(ClientException.class);
+        primary.engine.disconnectClients(EngineNode.TIMEOUT);
+
+        // The mode is in the server, so a new agent finds it.
+        primary.close();
+        EngineNode<SqlServer> newAgent = newNode(primary.server, TestAccount.AGENT.password());
+        nodes.set(0, newAgent);
+        assertThat(newAgent.awaitState(ServerState.RUNNING).writable()).isFalse();
+        fence(newAgent);
+        assertThatThrownBy(() -> newAgent.engine.seal(EngineNode.TIMEOUT)).hasMessageContaining("was killed");
+
+        // No supervisor restarts it, so the agent does.
+        newAgent.awaitState(ServerState.DEAD);
+        Observation restarted = newAgent.awaitState(ServerState.RUNNING);
+        assertThat(restarted.applied()).isEmpty();
+        assertThat(restarted.ackStatus().cancelledUpTo()).isEmpty();
+        assertThat(rows(newAgent)).isEmpty();
+        assertThat(succeeded).isEmpty();
+    }
+
+    /** A selection records the position, so only then must the commits survive a crash. */
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void promotionCompletesWaitingCommitsOnlyIfItsPositionHasThem(boolean selected) throws Exception {
+        EngineNode<SqlServer> primary = startFencedWithWaitingCommits();
+        assumeTrue(!hasProblem(primary.probe(), ProblemCode.CONNECTION_RESET_UNAVAILABLE), "needs SOCK_DESTROY");
+        Observation fenced = primary.probe();
+
+        primary.engine.promote(
+                new PromoteRequest(2, selected ? fenced.received() : "", 1), () -> true, EngineNode.TIMEOUT);
+
+        Observation promoted = primary.await("writable", Observation::writable);
+        assertThat(promoted.instance()).isEqualTo(fenced.instance());
+        assertThat(promoted.requiredAcks()).isEqualTo(1);
+        assertThat(promoted.ackStatus().cancelledUpTo()).isEmpty();
+        assertThat(query(primary, "SELECT @@global.init_connect")).isEqualTo("SET @a=1");
+        assertThat(rows(primary)).hasSize(selected ? 3 : 0);
+        assertThat(succeeded).isEmpty();
+    }
+
+    /** After a kill, the server would refuse to start: its recovery cannot truncate a log with DDL behind a prepared transaction. */
+    @Test
+    void sealDoesNotKillServerWithDdlBehindWaitingCommit() throws Exception {
+        EngineNode<SqlServer> primary = startPrimaryWithoutReplica();
+        String instance = primary.probe().instance();
+        startBlocked(primary, "INSERT INTO app.writes VALUES (1)", 1);
+        startBlocked(primary, "CREATE TABLE app.other (id INT PRIMARY KEY)", 2);
+        fence(primary);
+
+        primary.engine.seal(EngineNode.TIMEOUT);
+
+        Observation sealed = primary.probe();
+        assertThat(sealed.instance()).isEqualTo(instance);
+        assertThat(sealed.writable()).isFalse();
+        assertThat(sealed.ackStatus().cancelledUpTo()).isEmpty();
+        assertThat(rows(primary)).containsExactly(1L);
+        assertThat(succeeded).isEmpty();
     }
 
     @Test

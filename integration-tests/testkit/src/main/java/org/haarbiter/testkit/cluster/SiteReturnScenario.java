@@ -171,7 +171,30 @@ public final class SiteReturnScenario {
                             () -> cluster.api().awaitSteady(group.name(), TIMEOUT),
                             name -> !name.equals(oldPrimary.name()));
             out.accept(group.name() + " has failed over to " + primary);
+            if (!group.name().equals(TestCluster.GROUP)) {
+                diverge(oldPrimary);
+            }
         }
+    }
+
+    /** Gives a fenced MariaDB primary an errant transaction. It would otherwise drop its waiting commits, and need no rebuild. */
+    private static void diverge(SqlServer oldPrimary) {
+        Polling.await(oldPrimary.name() + " is fenced", TIMEOUT)
+                .pollInterval(POLL_INTERVAL)
+                .ignoreException(SQLException.class)
+                .until(() -> oldPrimary
+                        .queryAsRoot("SELECT @@global.read_only OR @@global.init_connect<>''")
+                        .equals("1"));
+        // The fence may still reset a new connection.
+        Polling.await(oldPrimary.name() + " has an errant row", TIMEOUT)
+                .pollInterval(POLL_INTERVAL)
+                .ignoreException(SQLException.class)
+                .until(() -> {
+                    oldPrimary.executeAsRoot(
+                            "SET GLOBAL rpl_semi_sync_master_enabled=0",
+                            "REPLACE INTO app.padding VALUES (-1, 'errant')");
+                    return true;
+                });
     }
 
     private void returnSite() throws IOException {

@@ -57,7 +57,14 @@ public final class TestCluster implements AutoCloseable {
     /** As {@link #open(TestClusterSpec)}, with a factory that chooses the version of each MySQL server of the main group. */
     public static TestCluster open(TestClusterSpec spec, Function<ServerSpec, SqlServer> mysqlFactory)
             throws IOException, SQLException {
-        return create(spec, cluster -> cluster.start(mysqlFactory));
+        return open(spec, mysqlFactory, List.of());
+    }
+
+    /** The same with additional lines in each server's configuration file. */
+    public static TestCluster open(
+            TestClusterSpec spec, Function<ServerSpec, SqlServer> mysqlFactory, List<String> serverSettings)
+            throws IOException, SQLException {
+        return create(spec, cluster -> cluster.start(mysqlFactory, serverSettings));
     }
 
     /**
@@ -93,7 +100,7 @@ public final class TestCluster implements AutoCloseable {
         }
     }
 
-    private void start(Function<ServerSpec, SqlServer> mysqlFactory) throws IOException {
+    private void start(Function<ServerSpec, SqlServer> mysqlFactory, List<String> serverSettings) throws IOException {
         if (spec.layout() == TestClusterSpec.Layout.VIRTUAL_IP) {
             topology.network().enableIpv6();
         }
@@ -102,7 +109,7 @@ public final class TestCluster implements AutoCloseable {
         }
         masters.configure(dns);
         masters.processes().startAll();
-        servers.start(mysqlFactory);
+        servers.startForArbiter(mysqlFactory, serverSettings);
         if (spec.embeddedDns()) {
             // As a secondary it transfers the zone from the masters, which are up by now.
             dns.server().start();

@@ -49,8 +49,8 @@ public final class TestServers {
     }
 
     /** Starts the main group, ready for adoption. */
-    void start(Function<ServerSpec, SqlServer> mysqlFactory) throws IOException {
-        List<String> settings = new ArrayList<>();
+    void startForArbiter(Function<ServerSpec, SqlServer> mysqlFactory, List<String> extraSettings) throws IOException {
+        List<String> settings = new ArrayList<>(extraSettings);
         if (spec.layout() == TestClusterSpec.Layout.VIRTUAL_IP) {
             settings.add(spec.engine().isSql() ? "bind_address=*" : "bind * ::*");
         }

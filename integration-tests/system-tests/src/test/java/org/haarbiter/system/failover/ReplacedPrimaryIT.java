@@ -1,0 +1,210 @@
+package org.haarbiter.system.failover;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
+import java.util.stream.Stream;
+import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.common.api.EventView;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.system.MysqlVersions;
+import org.haarbiter.system.RootPrivileges;
+import org.haarbiter.testkit.Jdbc;
+import org.haarbiter.testkit.MysqlServer;
+import org.haarbiter.testkit.Polling;
+import org.haarbiter.testkit.ServerBinaries;
+import org.haarbiter.testkit.ServerSpec;
+import org.haarbiter.testkit.SqlServer;
+import org.haarbiter.testkit.TestAccount;
+import org.haarbiter.testkit.cluster.StartHook;
+import org.haarbiter.testkit.cluster.TestCluster;
+import org.haarbiter.testkit.cluster.TestClusterSpec;
+import org.haarbiter.testkit.cluster.TestClusterSpec.Engine;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.CleanupMode;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** A primary is cut off while it lives, and has commits that no replica receives. The lease is long, so that they begin before the fence. */
+@Tag("pauses")
+class ReplacedPrimaryIT {
+    private static final Duration TIMEOUT = Duration.ofSeconds(90);
+    private static final String ROWS_SQL = "SELECT GROUP_CONCAT(id ORDER BY id) FROM app.writes";
+
+    @TempDir(cleanup = CleanupMode.ON_SUCCESS)
+    private Path workDir = Path.of("");
+
+    @BeforeEach
+    void requireNamespaces() {
+        RootPrivileges.assumeNetworkNamespaces();
+        System.out.println("logs are kept in " + workDir + " if this fails");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"MARIADB,log_bin_compress=ON;log_bin_compress_min_len=10", "MYSQL,binlog_transaction_compression=ON"})
+    void waitingCommitsCostRestartOnlyIfReplacedAndNeverCopy(Engine engine, String settings) throws Exception {
+        try (TestCluster cluster = open(engine, MysqlServer::new, List.of(settings.split(";", -1)))) {
+            SqlServer primary = cluster.awaitSteady(TIMEOUT);
+            assertThat(insert(cluster, primary, 1).get()).isTrue();
+
+            cluster.api().command(new AdminCommand.Pause(TestCluster.GROUP, null, 0, "test", "no failover"));
+            long pid = primary.pid();
+            cutOffUntilFenced(cluster, primary, 2);
+            cluster.api().awaitRecovered(TestCluster.GROUP, 3, TIMEOUT);
+            awaitRows(cluster, "1,2");
+            assertThat(primary.pid()).isEqualTo(pid);
+            cluster.api().command(new AdminCommand.Resume(TestCluster.GROUP, null, "test", "done"));
+
+            rejoinWithoutWaitingCommit(cluster, 3);
+            assertThat(insert(cluster, cluster.awaitSteady(TIMEOUT), 4).get()).isTrue();
+            awaitRows(cluster, "1,2,4");
+        }
+    }
+
+    @Test
+    void mariadbWithEncryptedLogsRejoinsAndIsRebuilt() throws Exception {
+        Path keys = Files.writeString(workDir.resolve("keys"), "1;" + "ab".repeat(32) + "\n");
+        List<String> settings = List.of(
+                "plugin_load_add=file_key_management", "file_key_management_filename=" + keys, "encrypt_binlog=ON");
+        try (TestCluster cluster = open(Engine.MARIADB, MysqlServer::new, settings)) {
+            assertThat(insert(cluster, cluster.awaitSteady(TIMEOUT), 1).get()).isTrue();
+            rejoinWithoutWaitingCommit(cluster, 2);
+            rebuildWithErrantTransactions(cluster);
+        }
+    }
+
+    /** MySQL 8.0 has a keyring that needs no file beside the server's program. */
+    @Test
+    void mysqlWithEncryptedLogsIsReportedAndRebuilt() throws Exception {
+        ServerBinaries.Program mysql80 = MysqlVersions.assume80();
+        Function<ServerSpec, SqlServer> servers = spec -> new MysqlServer(
+                spec.withSettings(List.of(
+                        "early_plugin_load=keyring_file.so",
+                        "keyring_file_data=" + workDir.resolve("keyring-" + spec.name()),
+                        "binlog_encryption=ON")),
+                mysql80);
+        try (TestCluster cluster = open(Engine.MYSQL, servers, List.of())) {
+            assertThat(insert(cluster, cluster.awaitSteady(TIMEOUT), 1).get()).isTrue();
+            cluster.api()
+                    .await(
+                            TestCluster.GROUP,
+                            "reports that no log can be truncated",
+                            TIMEOUT,
+                            group -> group.members().stream()
+                                    .allMatch(member -> member.problems().stream()
+                                            .anyMatch(
+                                                    problem -> problem.code() == ProblemCode.TRUNCATION_UNAVAILABLE)));
+            rebuildWithErrantTransactions(cluster);
+        }
+    }
+
+    private TestCluster open(Engine engine, Function<ServerSpec, SqlServer> mysqlFactory, List<String> settings)
+            throws IOException, SQLException {
+        TestClusterSpec spec = new TestClusterSpec(
+                        engine,
+                        3,
+                        workDir,
+                        true,
+                        1,
+                        TestClusterSpec.LONG_LEASE_PROFILE,
+                        "lossless",
+                        "failover-cooldown: {initial-millis: 0}\nrebuild: {policy: manual}\n")
+                .inOneSite();
+        return TestCluster.open(spec, mysqlFactory, settings);
+    }
+
+    private static SqlServer awaitRecovered(TestCluster cluster) {
+        cluster.api().awaitRecovered(TestCluster.GROUP, 3, TIMEOUT);
+        return cluster.awaitSteady(TIMEOUT);
+    }
+
+    private static void rejoinWithoutWaitingCommit(TestCluster cluster, long id) throws Exception {
+        SqlServer primary = awaitRecovered(cluster);
+        cutOffUntilFenced(cluster, primary, id);
+        primary.awaitExit(TIMEOUT);
+        StartHook.run(primary);
+        primary.start();
+        assertThat(awaitRecovered(cluster)).isNotEqualTo(primary);
+        assertThat(cluster.api().events()).extracting(EventView::kind).doesNotContain("rebuild-started");
+    }
+
+    /** The lease expires before the agent can learn whether the server has been replaced. */
+    private static void cutOffUntilFenced(TestCluster cluster, SqlServer primary, long id) throws Exception {
+        Path log = cluster.agents().configFile(primary.name()).resolveSibling("log");
+        int logged = Files.readString(log).length();
+        cluster.servers().setIsolated(primary.name(), true);
+        CompletableFuture<Boolean> write = insert(cluster, primary, id);
+        Polling.await("the fence", TIMEOUT).until(() -> Files.readString(log).indexOf("step Fence done", logged) >= 0);
+        assertThat(write).succeedsWithin(TIMEOUT).isEqualTo(false);
+        assertThat(primary.isAlive()).isTrue();
+        assertThat(primary.queryAsRoot("SELECT COUNT(*) FROM app.writes WHERE id=" + id))
+                .isEqualTo("0");
+        cluster.servers().setIsolated(primary.name(), false);
+    }
+
+    /** The errant transactions are in two logs. The group has only row 1. */
+    private static void rebuildWithErrantTransactions(TestCluster cluster) throws Exception {
+        SqlServer primary = awaitRecovered(cluster);
+        cluster.servers().setIsolated(primary.name(), true);
+        primary.executeAsRoot(
+                cluster.spec().engine() == Engine.MYSQL
+                        ? "SET GLOBAL rpl_semi_sync_source_enabled=0"
+                        : "SET GLOBAL rpl_semi_sync_master_enabled=0",
+                "INSERT INTO app.writes VALUES (101)",
+                "FLUSH BINARY LOGS",
+                "INSERT INTO app.writes VALUES (102)");
+        cluster.api()
+                .await(
+                        TestCluster.GROUP,
+                        "has failed over",
+                        TIMEOUT,
+                        group -> group.phase().equals("steady")
+                                && !primary.name().equals(group.primary()));
+        cluster.servers().setIsolated(primary.name(), false);
+
+        cluster.recover(TIMEOUT);
+
+        awaitRows(cluster, "1");
+        Path saved = cluster.agents().configFile(primary.name()).resolveSibling("state/errant-transactions");
+        try (Stream<Path> files = Files.list(saved)) {
+            assertThat(files.toList())
+                    .singleElement()
+                    .satisfies(file -> assertThat(Files.readString(file))
+                            .contains("@1=101 ", "@1=102 ")
+                            .doesNotContain("@1=1 "));
+        }
+    }
+
+    /** Writes from the server's own host, which no partition separates from it. Completes with true if the client saw a success. */
+    private static CompletableFuture<Boolean> insert(TestCluster cluster, SqlServer server, long id) throws Exception {
+        Connection session = cluster.topology()
+                .node(server.name())
+                .call(() -> Jdbc.connect(Jdbc.url(server.address(), TestAccount.APPLICATION, 10_000, 120_000)));
+        return CompletableFuture.supplyAsync(() -> {
+            try (session) {
+                return session.createStatement().executeUpdate("INSERT INTO app.writes VALUES (" + id + ")") == 1;
+            } catch (SQLException e) {
+                System.out.println("row " + id + ": " + e.getMessage());
+                return false;
+            }
+        });
+    }
+
+    private static void awaitRows(TestCluster cluster, String ids) {
+        for (SqlServer server : cluster.servers().sqlGroup().servers()) {
+            Polling.await(server.name() + " has the rows " + ids, TIMEOUT)
+                    .until(() -> server.queryAsRoot(ROWS_SQL), ids::equals);
+        }
+    }
+}
