@@ -250,8 +250,8 @@ public final class AgentCore {
     }
 
     /**
-     * The interval at which the server must be probed in addition, so that a stall is detected within the suspicion
-     * timeout, in ns; 0 unless it is the writable primary and no step is running.
+     * The interval at which the server must be probed in addition, so that stalled commits and a broken log are detected early,
+     * in ns; 0 unless it is the writable primary and no step is running.
      */
     public long stallProbeIntervalNanos() {
         Goal currentGoal = goal;

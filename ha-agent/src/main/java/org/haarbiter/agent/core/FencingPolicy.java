@@ -51,6 +51,9 @@ final class FencingPolicy {
      */
     private long responseDeadlineNanos = Long.MIN_VALUE;
 
+    /** The deadline of the latest fence that {@linkplain #onFenceStarted started late}. */
+    private long lateFenceDeadlineNanos = Long.MIN_VALUE;
+
     private volatile long fenceDeadlineNanos = Long.MIN_VALUE;
 
     /**
@@ -306,7 +309,19 @@ final class FencingPolicy {
      * @param requiredAcks the number of acks that the server's commits wait for
      */
     void updateDeadline(Observation server, @Nullable Goal goal, EnforcementState state, int requiredAcks) {
-        fenceDeadlineNanos = computeDeadline(server, goal, state, requiredAcks);
+        fenceDeadlineNanos = Math.max(computeDeadline(server, goal, state, requiredAcks), lateFenceDeadlineNanos);
+    }
+
+    /**
+     * Records the start of a fence, after {@link #updateDeadline}. If the time for a primary's fence was over before it could start, the
+     * agent was paused, probably with its host. A kill would then be late anyway, so the server gets the usual time to comply.
+     */
+    void onFenceStarted(EnforcementState state, long nowNanos) {
+        long marginNanos = AgentTimeouts.nanos(timeouts.killMarginMillis());
+        if (state.writableEpoch() > 0 && fenceDeadlineNanos < nowNanos - marginNanos) {
+            lateFenceDeadlineNanos = nowNanos + AgentTimeouts.nanos(timeouts.leaseSlackMillis()) - marginNanos;
+            fenceDeadlineNanos = lateFenceDeadlineNanos;
+        }
     }
 
     private long computeDeadline(Observation server, @Nullable Goal goal, EnforcementState state, int requiredAcks) {
@@ -323,9 +338,6 @@ final class FencingPolicy {
         if (leaseEnd == Long.MIN_VALUE) {
             // Servers start read-only, and no agent has enabled writes on this one.
             return state.mayWrite(server) ? Long.MIN_VALUE : responseDeadlineNanos;
-        }
-        if (goal.role() != TargetRole.PRIMARY && server.state() == ServerState.HUNG) {
-            return Long.MIN_VALUE;
         }
         return commitsWaitForAcks(server, state, requiredAcks)
                 ? leaseEnd + fenceGraceNanos

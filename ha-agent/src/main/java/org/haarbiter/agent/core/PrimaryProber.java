@@ -110,7 +110,7 @@ public final class PrimaryProber {
         }
         dueNanos = nowNanos + (unreachable ? intervalNanos : retryNanos);
         silentNanos += sinceProbeNanos;
-        unreachable = silentNanos >= Math.max(timeoutNanos, 2 * responseNanos.max(nowNanos));
+        unreachable = silentNanos >= Math.max(timeoutNanos, 2 * Math.min(timeoutNanos, responseNanos.max(nowNanos)));
         attempts++;
         return attempts % SERVER_ATTEMPT == 0 && !unreachable ? Probe.CONNECT_SERVER : Probe.CONNECT;
     }

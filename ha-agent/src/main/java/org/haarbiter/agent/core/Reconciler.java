@@ -324,6 +324,7 @@ final class Reconciler {
                 return null;
             }
             fencing = true;
+            fencingPolicy.onFenceStarted(state, nowNanos);
             return fence;
         }
         if (capabilities.protocol().electsPrimary()) {

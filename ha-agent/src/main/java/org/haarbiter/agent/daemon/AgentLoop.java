@@ -126,14 +126,9 @@ public final class AgentLoop implements AutoCloseable {
      * @param probeTimeoutMillis the probe timeout
      * @param commandTimeoutMillis the timeout of a command's first attempt
      * @param fenceTimeoutMillis the fence timeout
-     * @param suspicionTimeoutMillis how long a primary may be stalled before it counts as hung; 0 for the probe timeout
      */
     public record Timing(
-            int heartbeatIntervalMillis,
-            int probeTimeoutMillis,
-            int commandTimeoutMillis,
-            int fenceTimeoutMillis,
-            int suspicionTimeoutMillis) {
+            int heartbeatIntervalMillis, int probeTimeoutMillis, int commandTimeoutMillis, int fenceTimeoutMillis) {
         /** The minimum command timeout, in ms: twice the agent's lock wait timeout on a SQL server. */
         public static final int MIN_COMMAND_MILLIS = 2_000;
     }
@@ -482,10 +477,9 @@ public final class AgentLoop implements AutoCloseable {
      */
     private void startProbe(boolean stallCheck) {
         probing = true;
-        int stallTimeoutMillis = core.stallProbeIntervalNanos() == 0 ? 0 : timing.suspicionTimeoutMillis();
         probeExecutor.execute(() -> {
             long startNanos = ticker.nanos();
-            Observation observation = observe(stallTimeoutMillis);
+            Observation observation = observe();
             post(() -> {
                 probing = false;
                 if (observation != null && !(stallCheck && core.hasSameStatus(observation))) {
@@ -512,9 +506,8 @@ public final class AgentLoop implements AutoCloseable {
         loggedUnreachableReason = reason;
     }
 
-    private @Nullable Observation observe(int stallTimeoutMillis) {
+    private @Nullable Observation observe() {
         try {
-            engine.setStallTimeout(Duration.ofMillis(stallTimeoutMillis));
             return engine.observe(Duration.ofMillis(timing.probeTimeoutMillis()));
         } catch (RuntimeException e) {
             LOG.error("server probe failed", e);

@@ -265,8 +265,7 @@ public final class AgentNode implements AutoCloseable {
                         timing.heartbeatIntervalMillis(),
                         timing.probeTimeoutMillis(),
                         Math.max(AgentLoop.Timing.MIN_COMMAND_MILLIS, timing.leaseMillis()),
-                        timing.fenceBudgetMillis(),
-                        timing.suspicionTimeoutMillis()),
+                        timing.fenceBudgetMillis()),
                 Ticker.SYSTEM,
                 System::currentTimeMillis,
                 new AgentLoop.Masters() {

@@ -31,14 +31,6 @@ public interface Engine extends AutoCloseable {
     Observation observe(Duration timeout);
 
     /**
-     * Makes later probes report the server as hung once it has left a request unanswered for this long, while none of
-     * its threads ran or waited for a CPU. Called on the probe thread. An engine may ignore it.
-     *
-     * @param timeout zero, the initial value, leaves only the probe timeout
-     */
-    default void setStallTimeout(Duration timeout) {}
-
-    /**
      * Registers a listener that is called once per process, from any thread, within milliseconds of the first sign of
      * its exit. Called once, before the first {@link #observe}.
      */

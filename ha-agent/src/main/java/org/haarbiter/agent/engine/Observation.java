@@ -139,22 +139,9 @@ public record Observation(
                 NO_RESPONSE);
     }
 
-    /** Returns a copy in which commits have been blocked for at least this long, in ms. */
-    public Observation withWaitingMillis(long millis) {
-        AckStatus acks = ackStatus.withWaiting(Math.max(millis, waitingMillis()), ackStatus.waitingCommits());
-        return new Observation(
-                server,
-                replication,
-                acks,
-                sendsAcks,
-                problems,
-                data,
-                priority,
-                node,
-                checks,
-                fullResponse,
-                dropsUnappliedOnRestart,
-                ageNanos);
+    /** Returns a copy with the given {@link ServerStatus#pausedMillis}. */
+    public Observation withPausedMillis(long millis) {
+        return with(server.withPausedMillis(millis), replication, fullResponse, ageNanos);
     }
 
     /** Returns a copy in which the server is not writable. */

@@ -7,8 +7,8 @@ import org.haarbiter.common.settings.Timing;
  * The timeouts for a server and its disk.
  *
  * @param probeTimeoutMillis the server counts as hung after this time without a response; at least 100 ms
- * @param busyTimeoutMillis the same for a server that is using CPU time meanwhile; at least 100 ms
- * @param diskTimeoutMillis the disk counts as hung when a 4 KiB write takes this long; at least 100 ms
+ * @param busyTimeoutMillis the same for a server that is using CPU time meanwhile, or may be waiting by design; at least 100 ms
+ * @param diskTimeoutMillis the disk counts as hung when a 4 KiB write, or a response of a server that waits for it, takes this long; at least 100 ms
  * @param processPollIntervalMillis how often the process is checked, 1 to 1000 ms
  */
 public record ServerTimeouts(

@@ -6,8 +6,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 
 /**
- * Distinguishes a slow server from a hung one, by the CPU time that it uses during a request and by the host's CPU
- * pressure. On an overloaded host the agent is delayed too. Confined to one thread.
+ * Decides how long a server may leave a request unanswered, from what its process is doing. A server that works or waits is slow, not
+ * hung. Confined to one thread.
  */
 public final class CpuActivityMonitor {
     /** The share of one CPU from which a server counts as busy. An idle server's background work uses less. */
@@ -24,58 +24,77 @@ public final class CpuActivityMonitor {
     private static final Path CPU_PRESSURE_FILE = Path.of("/proc/pressure/cpu");
     private static final String PRESSURE_PREFIX = "some avg10=";
 
+    /** Stack traces of a large server take longer than any query that the busy timeout allows for. */
+    private static final int DEBUGGER_FACTOR = 3;
+
+    private final int probeTimeoutMillis;
+    private final int busyTimeoutMillis;
+    private final int diskTimeoutMillis;
+
     private String instance = "";
     private long requestedNanos;
     private long cpuNanos = -1;
-
-    // The latest sample since the request, and for how long the CPU time had been unchanged by then.
-    private long sampledNanos;
+    /** The longest timeout that has applied to this request. A server needs a moment to respond once its wait is over. */
+    private long longestTimeoutMillis;
+    // The CPU time at the latest sample, and when it was first seen.
     private long sampledCpuNanos = -1;
-    private long idleNanos;
+    private long idleSinceNanos;
+
+    /** Creates a monitor with the timeouts that {@link org.haarbiter.agent.engine.ServerTimeouts} describes. */
+    public CpuActivityMonitor(int probeTimeoutMillis, int busyTimeoutMillis, int diskTimeoutMillis) {
+        this.probeTimeoutMillis = probeTimeoutMillis;
+        this.busyTimeoutMillis = busyTimeoutMillis;
+        this.diskTimeoutMillis = diskTimeoutMillis;
+    }
 
     /** Records that a request is being sent to this server. */
     public void onRequest(WatchedProcess server, long nowNanos) {
         instance = server.instance();
         requestedNanos = nowNanos;
         cpuNanos = server.cpuNanos();
-        sampledNanos = nowNanos;
+        longestTimeoutMillis = 0;
         sampledCpuNanos = cpuNanos;
-        idleNanos = 0;
+        idleSinceNanos = nowNanos;
     }
 
-    /**
-     * Samples the CPU time of a server that has not responded yet. Returns true if it has used none at all for the
-     * timeout, and is not waiting for a CPU or a disk.
-     *
-     * @param maxStepNanos the longest time between two calls that counts; the rest is a pause of this agent
-     */
-    public boolean isStalled(WatchedProcess server, long timeoutNanos, long maxStepNanos, long nowNanos) {
+    /** Samples the CPU time of a server that has not responded yet. Returns for how long it is known to have used none at all, in ms. */
+    public long idleMillis(WatchedProcess server, long nowNanos) {
         long currentNanos = server.cpuNanos();
-        boolean idle = currentNanos >= 0 && currentNanos == sampledCpuNanos;
-        idleNanos = idle ? idleNanos + Math.min(nowNanos - sampledNanos, maxStepNanos) : 0;
-        sampledNanos = nowNanos;
-        sampledCpuNanos = currentNanos;
-        // A thread may have run while the threads were being read.
-        return idleNanos >= timeoutNanos && server.isBlocked() && server.cpuNanos() == currentNanos;
+        if (currentNanos < 0 || currentNanos != sampledCpuNanos) {
+            sampledCpuNanos = currentNanos;
+            idleSinceNanos = nowNanos;
+        }
+        return (nowNanos - idleSinceNanos) / 1_000_000;
     }
 
     /**
-     * How long the server may be unresponsive before it counts as hung, in ms.
+     * How long the server may leave the request unanswered before it counts as hung, in ms.
      *
-     * @param probeTimeoutMillis the timeout for an idle server
-     * @param busyTimeoutMillis the timeout for a busy server
+     * @param maySleep see {@link org.haarbiter.agent.engine.probe.ServerProbe#maySleep}
      */
-    public long timeoutMillis(WatchedProcess server, int probeTimeoutMillis, int busyTimeoutMillis, long nowNanos) {
-        if (server.isStopped()) {
+    public long timeoutMillis(WatchedProcess server, boolean maySleep, long nowNanos) {
+        longestTimeoutMillis = Math.max(longestTimeoutMillis, currentTimeoutMillis(server, maySleep, nowNanos));
+        return Math.max(probeTimeoutMillis, longestTimeoutMillis);
+    }
+
+    private long currentTimeoutMillis(WatchedProcess server, boolean maySleep, long nowNanos) {
+        if (server.isTraced()) {
+            return (long) DEBUGGER_FACTOR * busyTimeoutMillis;
+        }
+        if (server.isFrozen()) {
             return probeTimeoutMillis;
         }
-        if (server.instance().equals(instance) && cpuNanos >= 0) {
-            if ((server.cpuNanos() - cpuNanos) * 100 >= (nowNanos - requestedNanos) * BUSY_PERCENT) {
-                return Math.max(probeTimeoutMillis, busyTimeoutMillis);
-            }
+        boolean busy = server.instance().equals(instance)
+                && cpuNanos >= 0
+                && (server.cpuNanos() - cpuNanos) * 100 > (nowNanos - requestedNanos) * BUSY_PERCENT;
+        if (server.waitsForDisk()) {
+            return busy ? Math.max(busyTimeoutMillis, diskTimeoutMillis) : diskTimeoutMillis;
+        }
+        if (busy || maySleep) {
+            return busyTimeoutMillis;
         }
         return isHostOverloaded()
-                ? Math.max(probeTimeoutMillis, Math.min(busyTimeoutMillis, OVERLOAD_FACTOR * probeTimeoutMillis))
+                ? Math.min(busyTimeoutMillis, OVERLOAD_FACTOR * probeTimeoutMillis)
                 : probeTimeoutMillis;
     }
 

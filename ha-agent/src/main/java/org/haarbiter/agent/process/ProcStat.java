@@ -88,9 +88,9 @@ final class ProcStat {
         return state == 'T' || state == 't';
     }
 
-    /** True if the task is running or waiting for a CPU. */
-    boolean isRunnable() {
-        return state == 'R';
+    /** True if a debugger has stopped the task. */
+    boolean isTraced() {
+        return state == 't';
     }
 
     /** True if the task is in an uninterruptible wait, usually for a disk. */

@@ -283,25 +283,33 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
     }
 
     @Override
-    public boolean isBlocked() {
-        ProcStat thread = new ProcStat();
-        int threads = 0;
-        int uninterruptible = 0;
+    public synchronized boolean isTraced() {
+        return pollExit() == null && stat.isTraced();
+    }
+
+    @Override
+    public boolean waitsForDisk() {
         try (DirectoryStream<Path> tasks = Files.newDirectoryStream(Path.of("/proc/" + pid + "/task"))) {
             for (Path task : tasks) {
-                byte[] text = Files.readAllBytes(task.resolve("stat"));
-                if (!thread.parse(ByteBuffer.wrap(text), text.length) || thread.isRunnable()) {
-                    return false;
+                if (isUninterruptible(task)) {
+                    return true;
                 }
-                threads++;
-                uninterruptible += thread.isUninterruptible() ? 1 : 0;
             }
         } catch (IOException | DirectoryIteratorException e) {
-            // A thread has exited, so the process is not blocked.
+            LOG.debug("cannot list the threads of server process {}: {}", pid, e.getMessage());
+        }
+        return false;
+    }
+
+    private static boolean isUninterruptible(Path task) {
+        ProcStat thread = new ProcStat();
+        try {
+            byte[] text = Files.readAllBytes(task.resolve("stat"));
+            return thread.parse(ByteBuffer.wrap(text), text.length) && thread.isUninterruptible();
+        } catch (IOException e) {
+            // The thread has exited.
             return false;
         }
-        // The freezer of cgroup v1 shows all threads as uninterruptible; a disk blocks only some.
-        return uninterruptible == 0 || (threads > 1 && uninterruptible == threads);
     }
 
     /**

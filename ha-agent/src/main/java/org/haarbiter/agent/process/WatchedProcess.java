@@ -27,8 +27,15 @@ public interface WatchedProcess {
     /** The CPU time of all threads of the process, in ns; -1 if it cannot be read. */
     long cpuNanos();
 
-    /** True if no thread is runnable or waits for a disk. False if that cannot be determined. Reads a file for each thread. */
-    boolean isBlocked();
+    /** True if a debugger has stopped the process. */
+    default boolean isTraced() {
+        return false;
+    }
+
+    /** True if a thread is in an uninterruptible wait, as for a disk. Reads a file for each thread. */
+    default boolean waitsForDisk() {
+        return false;
+    }
 
     /** True if a signal, a debugger or the cgroup freezer has stopped the process. */
     default boolean isFrozen() {

@@ -16,15 +16,15 @@ class CpuActivityMonitorTest {
     void busyProcessGetsLongerTimeout() throws IOException {
         Process process = new ProcessBuilder("bash", "-c", "while :; do :; done").start();
         try (ServerProcess busy = ServerProcess.of((int) process.pid())) {
-            CpuActivityMonitor monitor = new CpuActivityMonitor();
+            CpuActivityMonitor monitor =
+                    new CpuActivityMonitor(PROBE_TIMEOUT_MILLIS, BUSY_TIMEOUT_MILLIS, BUSY_TIMEOUT_MILLIS);
             long startNanos = System.nanoTime();
             monitor.onRequest(busy, startNanos);
             long before = busy.cpuNanos();
             Eventually.await("the process has used 100 ms of CPU time", TIMEOUT)
                     .until(() -> busy.cpuNanos() >= before + 100_000_000);
             // Evaluated as if the server had been unresponsive for one second, with 10% CPU activity.
-            assertThat(monitor.timeoutMillis(
-                            busy, PROBE_TIMEOUT_MILLIS, BUSY_TIMEOUT_MILLIS, startNanos + 1_000_000_000L))
+            assertThat(monitor.timeoutMillis(busy, false, startNanos + 1_000_000_000L))
                     .isEqualTo(BUSY_TIMEOUT_MILLIS);
         } finally {
             process.destroyForcibly();
@@ -35,40 +35,14 @@ class CpuActivityMonitorTest {
     void stoppedProcessGetsBaseTimeout() throws IOException {
         Process process = new ProcessBuilder("bash", "-c", "while :; do :; done").start();
         try (ServerProcess stopped = ServerProcess.of((int) process.pid())) {
-            CpuActivityMonitor monitor = new CpuActivityMonitor();
+            CpuActivityMonitor monitor =
+                    new CpuActivityMonitor(PROBE_TIMEOUT_MILLIS, BUSY_TIMEOUT_MILLIS, BUSY_TIMEOUT_MILLIS);
             long startNanos = System.nanoTime();
             monitor.onRequest(stopped, startNanos);
             new ProcessBuilder("kill", "-STOP", Long.toString(process.pid())).start();
             Eventually.await("the process is stopped", TIMEOUT).until(stopped::isStopped);
-            assertThat(monitor.timeoutMillis(
-                            stopped, PROBE_TIMEOUT_MILLIS, BUSY_TIMEOUT_MILLIS, startNanos + 1_000_000))
+            assertThat(monitor.timeoutMillis(stopped, false, startNanos + 1_000_000))
                     .isEqualTo(PROBE_TIMEOUT_MILLIS);
-        } finally {
-            process.destroyForcibly();
-        }
-    }
-
-    @Test
-    void onlyProcessThatUsesNoCpuTimeIsStalled() throws IOException {
-        Process process = new ProcessBuilder("bash", "-c", "while :; do :; done").start();
-        try (ServerProcess server = ServerProcess.of((int) process.pid())) {
-            CpuActivityMonitor monitor = new CpuActivityMonitor();
-            monitor.onRequest(server, 0);
-            for (long now = 50; now < 5_000; now += 50) {
-                assertThat(monitor.isStalled(server, 250, 50, now))
-                        .as("running, or waiting for a CPU")
-                        .isFalse();
-            }
-            new ProcessBuilder("kill", "-STOP", Long.toString(process.pid())).start();
-            Eventually.await("the process is stopped", TIMEOUT).until(server::isBlocked);
-            monitor.onRequest(server, 0);
-            assertThat(monitor.isStalled(server, 250, 50, 1_000))
-                    .as("after a pause of the agent")
-                    .isFalse();
-            long[] now = {1_000};
-            Eventually.await("the process is stalled", TIMEOUT)
-                    .until(() -> monitor.isStalled(server, 250, 50, now[0] += 50));
-            assertThat(now[0]).isGreaterThanOrEqualTo(1_200);
         } finally {
             process.destroyForcibly();
         }

@@ -44,7 +44,7 @@ final class AgentScenario {
     private static final long HEARTBEAT_NANOS = 100_000_000;
     private static final long START_NANOS = 5_000_000_000L;
     private static final String VERBS =
-            "agent, probe, heartbeat, response, wait, suspend, done, done-with, position, failed, exited,"
+            "agent, probe, heartbeat, response, wait, stall, suspend, done, done-with, position, failed, exited,"
                     + " persisted, marker, renewed, peer-request, request-peer-lease, peer-response, stop, health,"
                     + " grace-period, watchdog, check-lease, source-moved";
 
@@ -95,6 +95,10 @@ final class AgentScenario {
             case "wait" -> {
                 line.requireAtMost(1);
                 advanceTime(agent, line.millis(line.argument(0, "time"), "a time"));
+            }
+            case "stall" -> {
+                line.requireAtMost(1);
+                nowNanos += line.millis(line.argument(0, "time"), "a time") * 1_000_000L;
             }
             case "suspend" -> {
                 // The monotonic clock does not advance while the machine is suspended.

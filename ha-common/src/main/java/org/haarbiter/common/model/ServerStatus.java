@@ -13,6 +13,8 @@ import org.jspecify.annotations.Nullable;
  * @param version the version that the server reports
  * @param writable true if the server currently accepts client writes
  * @param shard the server's status in a Redis Cluster; null for other engines, and until it is known
+ * @param pausedMillis for how long a server that does not respond is known to have executed no write, in ms; otherwise 0. A dead
+ *     server keeps its last value
  */
 public record ServerStatus(
         ServerState state,
@@ -21,7 +23,19 @@ public record ServerStatus(
         String serverId,
         String version,
         boolean writable,
-        @Nullable ShardStatus shard) {
+        @Nullable ShardStatus shard,
+        long pausedMillis) {
+    /** The status of a server that is not paused. */
+    public ServerStatus(
+            ServerState state,
+            String detail,
+            String instance,
+            String serverId,
+            String version,
+            boolean writable,
+            @Nullable ShardStatus shard) {
+        this(state, detail, instance, serverId, version, writable, shard, 0);
+    }
 
     /** The status of a server that is not a Redis Cluster node. */
     public ServerStatus(
@@ -31,11 +45,23 @@ public record ServerStatus(
     /** A copy with this state. A dead server is never writable. */
     public ServerStatus withState(ServerState newState, String reason) {
         return new ServerStatus(
-                newState, reason, instance, serverId, version, writable && newState != ServerState.DEAD, shard);
+                newState,
+                reason,
+                instance,
+                serverId,
+                version,
+                writable && newState != ServerState.DEAD,
+                shard,
+                pausedMillis);
     }
 
     /** A copy with this writability. */
     public ServerStatus withWritable(boolean newWritable) {
-        return new ServerStatus(state, detail, instance, serverId, version, newWritable, shard);
+        return new ServerStatus(state, detail, instance, serverId, version, newWritable, shard, pausedMillis);
+    }
+
+    /** A copy with this {@link #pausedMillis}. */
+    public ServerStatus withPausedMillis(long millis) {
+        return new ServerStatus(state, detail, instance, serverId, version, writable, shard, millis);
     }
 }

@@ -180,7 +180,8 @@ public final class MessageDecoder {
                         bounded("report.server_id", message.getServerId(), WireLimits.MAX_NAME),
                         bounded("report.version", message.getVersion(), WireLimits.MAX_NAME),
                         message.getWritable(),
-                        message.hasShard() ? shard(message.getShard()) : null),
+                        message.hasShard() ? shard(message.getShard()) : null,
+                        nonNegative("report.paused_millis", message.getPausedMillis())),
                 new ReplicationStatus(
                         message.hasSource() ? hostPort("report.source", true, message.getSource()) : null,
                         message.getReceiving(),

@@ -292,6 +292,7 @@ public final class MessageEncoder {
         if (preparation != null) {
             message.setPreparation(encode(preparation));
         }
+        message.setPausedMillis(report.server().pausedMillis());
         ShardStatus shard = report.server().shard();
         if (shard != null) {
             message.setShard(ShardStatusMessage.newBuilder()

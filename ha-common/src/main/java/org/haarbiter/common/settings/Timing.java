@@ -14,8 +14,8 @@ package org.haarbiter.common.settings;
  * @param processPollIntervalMillis how often the agent polls the state of the server process
  * @param electionTimeoutMillis the masters start an election after this long without a leader
  * @param minLeaseMillis the lease of a primary that a failover must wait for, unless its agent needs the full lease
- * @param suspicionTimeoutMillis a primary is suspected after this long if its host responds to nothing, or none of its
- *     threads runs; 0 leaves that to the heartbeat and probe timeouts
+ * @param suspicionTimeoutMillis a primary is suspected after this long if its host responds to nothing; 0 leaves that to the
+ *     heartbeat timeout
  */
 public record Timing(
         int heartbeatIntervalMillis,

@@ -85,7 +85,8 @@ public final class RandomMessages {
                                         random.nextBoolean(),
                                         random.nextInt(100),
                                         random.nextBoolean())
-                                : null),
+                                : null,
+                        count()),
                 new ReplicationStatus(
                         orNull(hostPort()),
                         random.nextBoolean(),

@@ -244,7 +244,12 @@ final class GroupTracker {
             MemberReport memberReport = aggregate(report, arrivedNanos);
             if (memberReport != null) {
                 ReceivedReport previous = reports.get(memberReport.member());
-                if (previous != null && sameSession && previous.arrivedNanos() - listeningSinceNanos >= 0) {
+                // A gap that not even the longest timeout covers is an outage. It must not postpone the detection of
+                // the next one.
+                if (previous != null
+                        && sameSession
+                        && previous.arrivedNanos() - listeningSinceNanos >= 0
+                        && arrivedNanos - previous.arrivedNanos() < 2 * heartbeatTimeoutNanos) {
                     heartbeatGaps
                             .computeIfAbsent(memberReport.member(), m -> new WindowedMax())
                             .add(arrivedNanos - previous.arrivedNanos(), arrivedNanos);
@@ -364,6 +369,9 @@ final class GroupTracker {
         if (group != null && member.equals(group.primary())) {
             writeAvailability.onPrimaryReport(latest);
             confirmLogByPrimary(group);
+            if (!latest.wasRestarted(group)) {
+                history.setPausedMillis(latest.report().server().pausedMillis());
+            }
         }
         if (group != null
                 && member.equals(group.primary())

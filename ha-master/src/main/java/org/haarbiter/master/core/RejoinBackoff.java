@@ -34,6 +34,11 @@ final class RejoinBackoff {
                 charge(nextMoveNanos, name, nowNanos);
             }
         });
+        if (!previous.primary().equals(group.primary())) {
+            // The rejoin of a replaced primary is free, or repeated pauses would keep members out when a real failure
+            // needs them.
+            nextRejoinNanos.computeIfPresent(previous.primary(), (name, nanos) -> nanos - INTERVAL_NANOS);
+        }
         group.members().forEach((name, member) -> {
             Member before = previous.members().get(name);
             if (before != null && isRejoin(before, member)) {

@@ -50,7 +50,7 @@ final class ScenarioAgent {
                     + " probed, receiving, applying, source-last-seen, primary-unreachable-epoch, requested-lease, lag, received, applied, sealed-epoch, fenced-epoch,"
                     + " accepted-epoch, writable-epoch, sync-replicas, connections, required-acks, commit-wait, waiting, cancelled, problem-code,"
                     + " history-complete, peer-listener, persisted-epoch, has-stamp, foreign-epoch, peer-lease-granted,"
-                    + " killed, data, errant, blocker, blocker-code, virtual-ip, unsupported, disk-full, warning, info, unreachable, denied, purged,"
+                    + " killed, paused, data, errant, blocker, blocker-code, virtual-ip, unsupported, disk-full, warning, info, unreachable, denied, purged,"
                     + " elected-term, nodes, config-epoch, migrating, primaries, peer-lease-requested, electable, changes, task-error, source-resolves-to, round-trip, priority";
 
     private final String group;
@@ -102,6 +102,7 @@ final class ScenarioAgent {
     private @Nullable List<ReplicaConnections.Connection> connections;
     private int requiredAcks;
     private long waitingMillis;
+    private long pausedMillis;
     private String waitingCommits = "";
     private String cancelledUpTo = "";
     private boolean historyComplete = true;
@@ -327,6 +328,7 @@ final class ScenarioAgent {
             case "data" ->
                 validity = DataValidity.valueOf(value.toUpperCase(Locale.ROOT).replace('-', '_'));
             case "killed" -> kills.add(new ServerKill(kills.size() + 1, value.replace('_', ' ')));
+            case "paused" -> pausedMillis = line.millis(value, "a pause");
             case "errant" -> errantTransactions = value.replace('_', ' ');
             case "blocker" -> blockers = problems(Severity.WARNING, value);
             case "blocker-code" -> blockers = List.of(Problem.critical(ProblemCode.valueOf(value), "A blocker.", ""));
@@ -519,7 +521,8 @@ final class ScenarioAgent {
                                                 migrating,
                                                 Math.max(configEpoch, currentEpoch),
                                                 kind == ReplicationProtocol.REDIS_CLUSTER)
-                                        : null),
+                                        : null,
+                                pausedMillis),
                         new ReplicationStatus(
                                 source,
                                 receiving,

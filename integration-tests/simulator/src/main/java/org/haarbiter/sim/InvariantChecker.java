@@ -62,6 +62,7 @@ final class InvariantChecker {
 
     static final String WRITE_ERASED = "27 an automatic rebuild erases no acknowledged write";
     static final String NEEDLESS_RESTART = "29 waiting commits cost only a replaced primary a restart";
+    static final String PAUSE_LOSES = "33 a short pause loses no write";
     static final String REBUILDS_LIMITED = "28 concurrent rebuilds are limited";
 
     private static final long REPLICA_WAIT_NANOS = 9_900_000_000L;
@@ -555,6 +556,18 @@ final class InvariantChecker {
             // The entry's limit includes the slots that LOG_OUTDATED keeps from being released.
             if (rebuilders.size() > started.limits().maxConcurrent()) {
                 throw violation(REBUILDS_LIMITED, rebuilders.size() + " automatic rebuilds are running");
+            }
+        }
+    }
+
+    /** Checks that the latest writer has every acknowledged write, whatever the group's policy. */
+    void checkNothingLost(SimGroup group) {
+        GroupHistory history = history(group.name);
+        SimServer writer = history.lastAckServer;
+        for (long transaction : new TreeSet<>(history.everAcked)) {
+            if (writer != null && !writer.contains(transaction)) {
+                throw violation(
+                        PAUSE_LOSES, writer.name + " lacks acknowledged write " + SimServer.format(transaction));
             }
         }
     }

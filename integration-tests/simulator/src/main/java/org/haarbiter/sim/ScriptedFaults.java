@@ -31,7 +31,11 @@ final class ScriptedFaults {
         /** The primary exits while the replica that has received the most has applied the least. */
         ADVANCED_REPLICA_APPLIES_SLOWLY,
         /** Of three replicas with two required acks, one falls behind and exits, and an operator fences another. */
-        HOLDER_IS_FENCED;
+        HOLDER_IS_FENCED,
+        /** The link of a primary without acks is down for about a lease, while its clients write. */
+        LINK_PAUSES,
+        /** The process of a primary without acks is paused while its replicas are behind, until just before it would be killed. */
+        PROCESS_PAUSES;
 
         static Script of(long seed) {
             return values()[(int) ((seed - SeedRange.SCRIPTED.firstSeed) % values().length)];
@@ -41,7 +45,8 @@ final class ScriptedFaults {
             ReplicationProtocol sql = random.percent(50) ? ReplicationProtocol.MYSQL : ReplicationProtocol.MARIADB;
             ReplicationProtocol kind = switch (this) {
                 case REDIS_PRIMARY_RESTARTS, REDIS_REPLICA_RESTARTS -> ReplicationProtocol.REDIS;
-                case SHORT_LEASE_EXPIRES, DRAIN_HANGS -> random.percent(50) ? ReplicationProtocol.REDIS : sql;
+                case SHORT_LEASE_EXPIRES, DRAIN_HANGS, LINK_PAUSES, PROCESS_PAUSES ->
+                    random.percent(50) ? ReplicationProtocol.REDIS : sql;
                 case BUSY_PRIMARY_LOSES_AGENT, ADVANCED_REPLICA_APPLIES_SLOWLY -> sql;
                 case HOLDER_IS_FENCED -> ReplicationProtocol.MYSQL;
             };
@@ -126,6 +131,21 @@ final class ScriptedFaults {
                     world.network.cut(primary.name, second.name, false);
                     faults.kill(primary);
                 });
+            }
+            case LINK_PAUSES -> {
+                group.agent(primary.name).slowFences = false;
+                faults.isolate(primary.name, false);
+                // Up to a lease, and a retransmission.
+                schedule(700, 1_250, world.network::heal);
+                schedule(4_000, 4_500, () -> world.invariants.checkNothingLost(group));
+            }
+            case PROCESS_PAUSES -> {
+                group.agent(primary.name).slowFences = false;
+                world.network.cut(primary.name, first.name, false);
+                world.network.cut(primary.name, second.name, false);
+                schedule(300, 600, () -> faults.hang(primary, random.millis(500, 1_700)));
+                schedule(2_500, 3_000, world.network::heal);
+                schedule(4_000, 4_500, () -> world.invariants.checkNothingLost(group));
             }
             case HOLDER_IS_FENCED -> {
                 world.network.cut(primary.name, second.name, true);

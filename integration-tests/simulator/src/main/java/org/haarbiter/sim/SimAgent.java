@@ -71,6 +71,9 @@ final class SimAgent extends SimAgentProcess {
     /** Called with the donor when an automatic rebuild starts. */
     Consumer<SimServer> onRebuild = donor -> {};
 
+    /** False if the server complies with every fence at once. */
+    boolean slowFences = true;
+
     /** Falsifies the heartbeats of a compromised agent. */
     UnaryOperator<Heartbeat> heartbeatFilter = UnaryOperator.identity();
 
@@ -620,7 +623,7 @@ final class SimAgent extends SimAgentProcess {
                 running.finish(null);
             } else {
                 Runnable action = () -> running.sendStatement(() -> server.fence(running::finish));
-                if (fenceDelayRandom.percent(8)) {
+                if (fenceDelayRandom.percent(8) && slowFences) {
                     server.schedule(fenceDelayRandom.millis(50, 4_500), action);
                 } else {
                     action.run();

@@ -86,12 +86,7 @@ final class SimProbe implements ServerProbe<WatchedProcess> {
 
         @Override
         public long cpuNanos() {
-            return agent.clock();
-        }
-
-        @Override
-        public boolean isBlocked() {
-            return false;
+            return server.isFrozen() ? server.frozenSinceNanos() : world.eventQueue.now();
         }
     }
 
@@ -100,8 +95,8 @@ final class SimProbe implements ServerProbe<WatchedProcess> {
         this.server = agent.server;
         this.world = world;
         this.random = random;
-        this.monitor =
-                new ServerMonitor<>(server.address, this, PROBE_TIMEOUT_MILLIS, BUSY_TIMEOUT_MILLIS, agent::clock);
+        this.monitor = new ServerMonitor<>(
+                server.address, this, PROBE_TIMEOUT_MILLIS, BUSY_TIMEOUT_MILLIS, BUSY_TIMEOUT_MILLIS, agent::clock);
     }
 
     /**
@@ -291,6 +286,11 @@ final class SimProbe implements ServerProbe<WatchedProcess> {
     @Override
     public void disconnect() {
         outstanding = null;
+    }
+
+    @Override
+    public boolean maySleep() {
+        return false;
     }
 
     @Override

@@ -12,6 +12,7 @@ class SimProcess {
     private int incarnation;
     private boolean up;
     private boolean frozen;
+    private long frozenSinceNanos;
 
     SimProcess(String name, EventQueue eventQueue, SeededRandom random) {
         this.name = name;
@@ -31,6 +32,11 @@ class SimProcess {
 
     final boolean isFrozen() {
         return frozen;
+    }
+
+    /** When the current freeze began, in virtual time. */
+    final long frozenSinceNanos() {
+        return frozenSinceNanos;
     }
 
     final int incarnation() {
@@ -71,6 +77,7 @@ class SimProcess {
     }
 
     final void freeze() {
+        frozenSinceNanos = frozen ? frozenSinceNanos : eventQueue.now();
         frozen = up;
     }
 

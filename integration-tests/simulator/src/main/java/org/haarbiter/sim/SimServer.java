@@ -1545,7 +1545,10 @@ final class SimServer extends SimProcess {
         ServerState state = !isUp() ? ServerState.DEAD : starting ? ServerState.STARTING : ServerState.HUNG;
         Observation last = lastRunning;
         String detail = !isUp() ? "connection refused" : starting ? "still starting" : "probe timed out";
-        return last == null ? Observation.ofState(state, detail, instance()) : last.withState(state, detail, -1);
+        return last == null
+                ? Observation.ofState(state, detail, instance())
+                : last.withState(state, detail, -1)
+                        .withPausedMillis(isFrozen() ? (eventQueue.now() - frozenSinceNanos()) / 1_000_000 : 0);
     }
 
     boolean isResponsive() {

@@ -333,6 +333,27 @@ final class MutantCatalog {
                     "primaryReport == null || !primaryReport.mayBeClone(group);",
                     "true;"),
             mutant(
+                    Script.LINK_PAUSES,
+                    "a group that can lose writes does not wait for a paused primary",
+                    InvariantChecker.PAUSE_LOSES,
+                    master("rules/FailoverInitiator"),
+                    "snapshot.nowNanos() < returnNanos &&",
+                    "snapshot.nowNanos() < 0 &&"),
+            mutant(
+                    Script.PROCESS_PAUSES,
+                    "a paused primary that responds again is replaced by a replica that is behind",
+                    InvariantChecker.PAUSE_LOSES,
+                    master("rules/CandidateSelector"),
+                    "byPosition(SelectionByPosition::resumedPrimary),",
+                    ""),
+            mutant(
+                    Script.PROCESS_PAUSES,
+                    "a paused primary is killed before its lease expires",
+                    InvariantChecker.PAUSE_LOSES,
+                    agent("FencingPolicy"),
+                    "return commitsWaitForAcks(server, state, requiredAcks)",
+                    "return server.state() == ServerState.HUNG ? Long.MIN_VALUE : commitsWaitForAcks(server, state, requiredAcks)"),
+            mutant(
                     Script.BUSY_PRIMARY_LOSES_AGENT,
                     "a restarted agent does not fence a busy primary that has not responded yet",
                     SPLIT_BRAIN,

@@ -200,15 +200,20 @@ final class ElasticsearchOperations {
         if (node.process().pollExit() != null) {
             return;
         }
-        ElasticsearchClusterState state = probe.cluster();
-        if (!probe.isElected()) {
-            if (state != null && state.readOnly()) {
+        // The cluster has no elected node, or this node is hung.
+        long killNanos = System.nanoTime() + gracePeriod.remainingNanos();
+        while (!probe.isElected()) {
+            ElasticsearchClusterState state = probe.cluster();
+            if ((state != null && state.readOnly()) || node.process().pollExit() != null) {
                 return;
             }
-            // The cluster has no elected node, or this node is hung.
-            exitHandler.kill(
-                    node.process(), "its cluster must be fenced, which is not possible through node " + node.name());
-            return;
+            if (System.nanoTime() - killNanos >= 0) {
+                exitHandler.kill(
+                        node.process(),
+                        "its cluster must be fenced, which is not possible through node " + node.name());
+                return;
+            }
+            LockSupport.parkNanos(POLL_NANOS);
         }
         String problem = "";
         long start = System.nanoTime();

@@ -37,6 +37,9 @@ import org.jspecify.annotations.Nullable;
 final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodeProcess>, AutoCloseable {
     private static final Pattern JAVA = Pattern.compile("java");
 
+    /** A node that is not frozen may be collecting garbage or waiting for its disk, and gets this many probe timeouts. */
+    private static final int WAITING_FACTOR = 4;
+
     /** A hung request is retried after this time. */
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(10);
 
@@ -98,9 +101,9 @@ final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodePro
         this.client = client;
         this.exitHandler = exitHandler;
         this.housekeeper = housekeeper;
-        // A JVM uses CPU time even while it is hung, so CPU activity does not extend the timeout.
+        int waitingMillis = WAITING_FACTOR * settings.probeTimeoutMillis();
         this.monitor = new ServerMonitor<>(
-                settings.address(), this, settings.probeTimeoutMillis(), settings.probeTimeoutMillis());
+                settings.address(), this, settings.probeTimeoutMillis(), waitingMillis, waitingMillis);
     }
 
     ServerMonitor<NodeProcess> monitor() {
@@ -166,6 +169,19 @@ final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodePro
     public void send() {
         sentNanos = System.nanoTime();
         outstanding = sendRequests();
+    }
+
+    @Override
+    public void awaitResponse(long deadlineNanos) throws ProbeException {
+        CompletableFuture<Responses> future = Objects.requireNonNull(outstanding);
+        try {
+            JsonHttpClient.await(future, deadlineNanos, "the cluster probe");
+        } catch (HttpClientException e) {
+            // The failure of a completed request is left to read().
+            if (!future.isDone()) {
+                throw toProbeException(e);
+            }
+        }
     }
 
     @Override

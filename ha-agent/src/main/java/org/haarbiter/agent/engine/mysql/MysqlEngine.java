@@ -335,8 +335,15 @@ public final class MysqlEngine extends SqlEngine {
         boolean readOnly = rebuilds.isRebuilding()
                 || fences.attempt("disabling writes", true, target, READ_ONLY, start + QUERY_WAIT_NANOS);
         ResumableQuery offlineQuery = new ResumableQuery("SET GLOBAL offline_mode=1");
-        boolean disconnected = fences.attemptWithRetries(
-                "disconnecting clients", false, target, offlineQuery, start + DISCONNECT_TIMEOUT_NANOS, gracePeriod);
+        boolean disconnected =
+                fences.attempt("disconnecting clients", false, target, offlineQuery, start + DISCONNECT_TIMEOUT_NANOS);
+        if (!disconnected && gracePeriod.remainingNanos() > 0) {
+            // The clients of a hung server would otherwise wait until it is killed, long after its successor is
+            // writable.
+            local.resetConnections();
+            disconnected = fences.attemptWithRetries(
+                    "disconnecting clients", false, target, offlineQuery, System.nanoTime(), gracePeriod);
+        }
         if (disconnected || target.pollExit() != null) {
             if (!readOnly) {
                 LOG.warn("clients are disconnected, but super_read_only is blocked by unacknowledged commits");

@@ -313,11 +313,6 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
     }
 
     @Override
-    public final void setStallTimeout(Duration timeout) {
-        local.monitor().setStallTimeout(timeout);
-    }
-
-    @Override
     public final Observation observe(Duration timeout) {
         Observation observation = local.monitor().observe(System.nanoTime() + timeout.toNanos());
         housekeeper.setResponsive(

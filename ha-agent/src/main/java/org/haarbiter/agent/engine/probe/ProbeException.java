@@ -14,7 +14,6 @@ public final class ProbeException extends Exception {
         UNREACHABLE,
         CONNECTION_LOST,
         TIMEOUT,
-        STALLED,
         LOGIN_REJECTED,
         REJECTED
     }
@@ -46,11 +45,6 @@ public final class ProbeException extends Exception {
     /** No response has arrived yet. The request stays outstanding. */
     public static ProbeException timeout(String message) {
         return new ProbeException(Kind.TIMEOUT, null, message);
-    }
-
-    /** No response has arrived, and the server is not working on one. The request stays outstanding. */
-    static ProbeException stalled(String message) {
-        return new ProbeException(Kind.STALLED, ServerState.HUNG, message);
     }
 
     /**

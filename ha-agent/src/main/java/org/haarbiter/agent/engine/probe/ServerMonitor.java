@@ -1,6 +1,5 @@
 package org.haarbiter.agent.engine.probe;
 
-import java.time.Duration;
 import java.util.function.LongSupplier;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.Observation;
@@ -8,7 +7,6 @@ import org.haarbiter.agent.process.CpuActivityMonitor;
 import org.haarbiter.agent.process.WatchedProcess;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.ServerState;
-import org.haarbiter.common.model.WindowedMax;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -22,8 +20,8 @@ public final class ServerMonitor<S> {
     /** Each denied login adds a line to the server's log, and some servers lock an account after a few. */
     private static final long LOGIN_RETRY_NANOS = 1_000_000_000;
 
-    /** How often the server's CPU time is sampled during the stall timeout. */
-    private static final int STALL_SAMPLES = 10;
+    /** A request that has timed out once is checked this many times per probe timeout. */
+    private static final int CHECKS_PER_TIMEOUT = 4;
 
     private enum Stage {
         IDLE,
@@ -33,20 +31,19 @@ public final class ServerMonitor<S> {
 
     private final HostPort address;
     private final ServerProbe<S> probe;
-    private final int probeTimeoutMillis;
-    private final int busyTimeoutMillis;
+    private final long checkIntervalNanos;
     private final LongSupplier nanoClock;
     private final WritabilityTracker writability = new WritabilityTracker();
     private volatile @Nullable S server;
     private volatile @Nullable Observation last;
 
     // Confined to the probe thread.
-    private final CpuActivityMonitor cpuMonitor = new CpuActivityMonitor();
-    private final WindowedMax responseNanos = new WindowedMax();
-    private long stallTimeoutNanos;
+    private final CpuActivityMonitor cpuMonitor;
     private Stage stage = Stage.IDLE;
     private long pendingSinceNanos;
     private int generationAtRequest;
+    /** True if a probe has timed out since {@link #pendingSinceNanos}. */
+    private boolean timedOut;
 
     /**
      * True if the connection was made while the attached process was alive. A connection made later is to its
@@ -63,10 +60,16 @@ public final class ServerMonitor<S> {
      *
      * @param address the server's address, for messages
      * @param probeTimeoutMillis the server counts as hung after this time without a response
-     * @param busyTimeoutMillis the same for a server that is using CPU time meanwhile
+     * @param busyTimeoutMillis the same for a server that is using CPU time meanwhile, or {@linkplain ServerProbe#maySleep may sleep}
+     * @param diskTimeoutMillis the same for a server that is waiting for a disk
      */
-    public ServerMonitor(HostPort address, ServerProbe<S> probe, int probeTimeoutMillis, int busyTimeoutMillis) {
-        this(address, probe, probeTimeoutMillis, busyTimeoutMillis, System::nanoTime);
+    public ServerMonitor(
+            HostPort address,
+            ServerProbe<S> probe,
+            int probeTimeoutMillis,
+            int busyTimeoutMillis,
+            int diskTimeoutMillis) {
+        this(address, probe, probeTimeoutMillis, busyTimeoutMillis, diskTimeoutMillis, System::nanoTime);
     }
 
     /** Uses the given monotonic clock, in nanoseconds, instead of {@link System#nanoTime}. The simulator passes its virtual clock. */
@@ -75,12 +78,13 @@ public final class ServerMonitor<S> {
             ServerProbe<S> probe,
             int probeTimeoutMillis,
             int busyTimeoutMillis,
+            int diskTimeoutMillis,
             LongSupplier nanoClock) {
         this.nanoClock = nanoClock;
         this.address = address;
         this.probe = probe;
-        this.probeTimeoutMillis = probeTimeoutMillis;
-        this.busyTimeoutMillis = busyTimeoutMillis;
+        this.checkIntervalNanos = probeTimeoutMillis * 1_000_000L / CHECKS_PER_TIMEOUT;
+        this.cpuMonitor = new CpuActivityMonitor(probeTimeoutMillis, busyTimeoutMillis, diskTimeoutMillis);
     }
 
     /**
@@ -112,23 +116,22 @@ public final class ServerMonitor<S> {
         long lateNanos = stage == Stage.AWAITING_RESPONSE ? nanoClock.getAsLong() - pendingSinceNanos : 0;
         if (stage == Stage.IDLE) {
             stage = Stage.CONNECTING;
-            pendingSinceNanos = nanoClock.getAsLong();
+            startWaiting();
             loginFailure = null;
         }
         if (stage == Stage.CONNECTING) {
             probe.connect(deadlineNanos);
-            WatchedProcess process = process();
-            pendingSinceNanos = nanoClock.getAsLong();
-            if (process != null) {
-                cpuMonitor.onRequest(process, pendingSinceNanos);
-            }
+            startWaiting();
             generationAtRequest = writability.generation();
             probe.send();
         }
         // Reset before reading, so that after an internal error in the engine the next probe sends a new request.
         stage = Stage.IDLE;
         try {
-            awaitUnlessStalled(deadlineNanos);
+            if (timedOut) {
+                long now = nanoClock.getAsLong();
+                probe.awaitResponse(now + Math.min(checkIntervalNanos, deadlineNanos - now));
+            }
             Observation observation = probe.read(deadlineNanos);
             hasResponded = true;
             return lateNanos == 0 ? observation : observation.withAge(lateNanos);
@@ -138,49 +141,18 @@ public final class ServerMonitor<S> {
         }
     }
 
-    /** See {@link org.haarbiter.agent.engine.Engine#setStallTimeout}. */
-    public void setStallTimeout(Duration timeout) {
-        stallTimeoutNanos = timeout.toNanos();
-    }
-
-    /**
-     * Waits for the response in short steps, and checks between them whether the server has stalled. The timeout grows
-     * to twice the longest recent response time. Returns without a response at the deadline.
-     */
-    private void awaitUnlessStalled(long deadlineNanos) throws ProbeException {
+    private void startWaiting() {
+        pendingSinceNanos = nanoClock.getAsLong();
+        timedOut = false;
         WatchedProcess process = process();
-        long stepNanos = stallTimeoutNanos / STALL_SAMPLES;
-        long now = nanoClock.getAsLong();
-        while (process != null && stepNanos > 0 && deadlineNanos - now > stepNanos) {
-            try {
-                probe.awaitResponse(now + stepNanos);
-                now = nanoClock.getAsLong();
-                responseNanos.add(now - pendingSinceNanos, now);
-                return;
-            } catch (ProbeException e) {
-                if (e.kind() != ProbeException.Kind.TIMEOUT) {
-                    throw e;
-                }
-            }
-            now = nanoClock.getAsLong();
-            long timeoutNanos =
-                    Math.max(stallTimeoutNanos, 2 * responseNanos.max(now)) + probe.extraTimeoutMillis() * 1_000_000;
-            if (cpuMonitor.isStalled(process, timeoutNanos, 2 * stepNanos, now)
-                    && (!probe.maySleep() || process.isFrozen())
-                    && process.pollExit() == null) {
-                throw ProbeException.stalled(
-                        "pid " + process.pid() + " has not responded, and none of its threads has run for "
-                                + timeoutNanos / 1_000_000 + " ms");
-            }
+        if (process != null) {
+            cpuMonitor.onRequest(process, pendingSinceNanos);
         }
     }
 
     private Observation handleFailure(ProbeException e) {
         return switch (e.kind()) {
             case TIMEOUT -> handleNoResponse(e);
-            case STALLED ->
-                lastInState(e.state(), e.message())
-                        .withWaitingMillis((nanoClock.getAsLong() - pendingSinceNanos) / 1_000_000);
             case NOT_LISTENING, UNREACHABLE, CONNECTION_LOST -> {
                 disconnect();
                 yield handleNoResponse(e);
@@ -216,19 +188,25 @@ public final class ServerMonitor<S> {
                         : lastInState(ServerState.STARTING, "process " + process.pid() + " is not listening yet");
             case UNREACHABLE -> lastInState(ServerState.HUNG, e.message());
             case TIMEOUT -> handleTimeout(process);
-            case STALLED, CONNECTION_LOST, LOGIN_REJECTED, REJECTED -> lastInState(null, e.message());
+            case CONNECTION_LOST, LOGIN_REJECTED, REJECTED -> lastInState(null, e.message());
         };
     }
 
     private Observation handleTimeout(WatchedProcess process) {
         long now = nanoClock.getAsLong();
         long elapsedMillis = (now - pendingSinceNanos) / 1_000_000;
-        long timeoutMillis = cpuMonitor.timeoutMillis(process, probeTimeoutMillis, busyTimeoutMillis, now)
-                + probe.extraTimeoutMillis();
+        long timeoutMillis = cpuMonitor.timeoutMillis(process, probe.maySleep(), now) + probe.extraTimeoutMillis();
         String message = "pid " + process.pid() + " has not responded for " + elapsedMillis + " ms";
-        return elapsedMillis < timeoutMillis
-                ? lastInState(null, message)
-                : lastInState(ServerState.HUNG, message + " (the timeout is " + timeoutMillis + " ms)");
+        // The first timeout proves nothing: the whole host, with this agent, may have been paused.
+        boolean hung = timedOut && elapsedMillis >= timeoutMillis;
+        timedOut = true;
+        Observation observation = hung
+                ? lastInState(ServerState.HUNG, message + " (the timeout is " + timeoutMillis + " ms)")
+                : lastInState(null, message);
+        return observation.withPausedMillis(
+                probe.isSerial() && stage == Stage.AWAITING_RESPONSE
+                        ? elapsedMillis
+                        : cpuMonitor.idleMillis(process, now));
     }
 
     /** The last observation of this process with the given state; null keeps the previous state. */
@@ -239,8 +217,9 @@ public final class ServerMonitor<S> {
             return Observation.ofState(
                     state == null ? ServerState.UNKNOWN : state, detail, process == null ? "" : process.instance());
         }
-        return previous.withState(
+        Observation repeated = previous.withState(
                 state == null ? previous.state() : state, detail, probe.sourceLastSeenMillis(previous));
+        return state == ServerState.DEAD ? repeated : repeated.withPausedMillis(0);
     }
 
     private void disconnect() {

@@ -21,8 +21,7 @@ public interface ServerProbe<S> {
     void send() throws ProbeException;
 
     /**
-     * Waits for the response, but leaves it to {@link #read}. The default returns at once, which disables the stall
-     * timeout.
+     * Waits for a late response, but leaves it to {@link #read}. With the default, {@link #read} waits instead.
      */
     default void awaitResponse(long deadlineNanos) throws ProbeException {}
 
@@ -46,11 +45,16 @@ public interface ServerProbe<S> {
     long sourceLastSeenMillis(Observation last);
 
     /**
-     * True if a healthy server may sleep with all its threads while a request is outstanding, as Redis does in {@code MIGRATE}. Only a frozen process
-     * then counts as stalled.
+     * True if a healthy server may leave a request unanswered without using CPU time, as Redis does in {@code MIGRATE} and during
+     * {@code CLIENT PAUSE}. It then gets the busy timeout.
      */
     default boolean maySleep() {
         return true;
+    }
+
+    /** True if the server serves all clients in turn, so that it executes no write while it leaves a request unanswered. */
+    default boolean isSerial() {
+        return false;
     }
 
     /** The current extension of the probe timeout, in ms, because the agent's own command is blocking the server. */

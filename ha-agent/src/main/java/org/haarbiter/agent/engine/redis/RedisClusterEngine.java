@@ -134,11 +134,6 @@ public final class RedisClusterEngine implements Engine {
     }
 
     @Override
-    public void setStallTimeout(Duration timeout) {
-        probe.monitor().setStallTimeout(timeout);
-    }
-
-    @Override
     public Observation observe(Duration timeout) {
         Observation observation = probe.monitor().observe(System.nanoTime() + timeout.toNanos());
         connections.changeLog().writeDue();

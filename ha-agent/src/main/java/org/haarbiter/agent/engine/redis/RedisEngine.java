@@ -185,11 +185,6 @@ public final class RedisEngine implements Engine {
     // Probes.
 
     @Override
-    public void setStallTimeout(Duration timeout) {
-        probe.monitor().setStallTimeout(timeout);
-    }
-
-    @Override
     public Observation observe(Duration timeout) {
         Observation observation = probe.monitor().observe(deadline(timeout));
         housekeeper.setResponding(

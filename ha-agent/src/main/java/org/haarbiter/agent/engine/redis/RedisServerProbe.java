@@ -58,7 +58,8 @@ abstract class RedisServerProbe implements ServerProbe<RedisProcess> {
                 settings.address(),
                 this,
                 settings.timeouts().probeTimeoutMillis(),
-                settings.timeouts().busyTimeoutMillis());
+                settings.timeouts().busyTimeoutMillis(),
+                settings.timeouts().diskTimeoutMillis());
     }
 
     /** Discards everything that is known about the previous server process. */
@@ -317,6 +318,11 @@ abstract class RedisServerProbe implements ServerProbe<RedisProcess> {
         if (current != null) {
             current.close();
         }
+    }
+
+    @Override
+    public boolean isSerial() {
+        return true;
     }
 
     @Override

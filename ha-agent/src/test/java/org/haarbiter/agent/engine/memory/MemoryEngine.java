@@ -43,7 +43,7 @@ public final class MemoryEngine implements Engine {
         this.fleet = fleet;
         this.server = server;
         // An in-memory server is never slow, so one that does not respond immediately is hung.
-        this.monitor = new ServerMonitor<>(server.address(), new MemoryProbe(), 0, 0);
+        this.monitor = new ServerMonitor<>(server.address(), new MemoryProbe(), 0, 0, 0);
     }
 
     @Override

@@ -36,9 +36,4 @@ record MemoryProcess(MemoryServer server, int pid) implements WatchedProcess {
     public long cpuNanos() {
         return -1;
     }
-
-    @Override
-    public boolean isBlocked() {
-        return false;
-    }
 }

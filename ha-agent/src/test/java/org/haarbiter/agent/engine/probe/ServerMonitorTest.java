@@ -2,7 +2,6 @@ package org.haarbiter.agent.engine.probe;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import java.time.Duration;
 import java.util.List;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.process.WatchedProcess;
@@ -10,6 +9,8 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.ServerState;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Tests races that are rare on real servers: late probe responses that overlap commands and restarts. */
 class ServerMonitorTest {
@@ -18,6 +19,10 @@ class ServerMonitorTest {
     private static final class FakeProcess implements WatchedProcess {
         private final int pid;
         private @Nullable String exitReason;
+        private boolean stopped;
+        private boolean traced;
+        private boolean waitsForDisk;
+        private long cpuNanos;
 
         FakeProcess(int pid) {
             this.pid = pid;
@@ -45,17 +50,22 @@ class ServerMonitorTest {
 
         @Override
         public boolean isStopped() {
-            return false;
+            return stopped || traced;
         }
 
         @Override
         public long cpuNanos() {
-            return 0;
+            return cpuNanos;
         }
 
         @Override
-        public boolean isBlocked() {
-            return true;
+        public boolean isTraced() {
+            return traced;
+        }
+
+        @Override
+        public boolean waitsForDisk() {
+            return waitsForDisk;
         }
     }
 
@@ -66,16 +76,14 @@ class ServerMonitorTest {
         private @Nullable ProbeException failure;
         private int requests;
 
-        /** When the response arrives, on the clock of {@link #stallMonitor}. */
-        private long responseNanos;
-
         private boolean maySleep;
         private long nowNanos;
-        private final ServerMonitor<FakeProcess> stallMonitor =
-                new ServerMonitor<>(new HostPort("db", 1), this, NEVER_MILLIS, NEVER_MILLIS, () -> nowNanos);
+        private final ServerMonitor<FakeProcess> timedMonitor =
+                new ServerMonitor<>(new HostPort("db", 1), this, 1_500, 10_000, 6_000, () -> nowNanos);
 
         FakeServer(int probeTimeoutMillis) {
-            monitor = new ServerMonitor<>(new HostPort("db", 1), this, probeTimeoutMillis, probeTimeoutMillis);
+            monitor = new ServerMonitor<>(
+                    new HostPort("db", 1), this, probeTimeoutMillis, probeTimeoutMillis, probeTimeoutMillis);
         }
 
         Observation probe(@Nullable ProbeException nextFailure) {
@@ -93,12 +101,11 @@ class ServerMonitorTest {
             requests++;
         }
 
-        /** Probes a server that responds after this time, and returns the state and the duration of the probe in ms. */
-        String probeWithDelay(long millis) {
-            long startNanos = nowNanos;
-            responseNanos = nowNanos + millis * 1_000_000;
-            return stallMonitor.observe(nowNanos + 1_500_000_000).state() + " after "
-                    + (nowNanos - startNanos) / 1_000_000;
+        /** Probes a server that does not respond, after this much time has passed. */
+        Observation unansweredAfter(long millis) {
+            nowNanos += millis * 1_000_000;
+            failure = ProbeException.timeout("late");
+            return timedMonitor.observe(nowNanos);
         }
 
         @Override
@@ -108,9 +115,8 @@ class ServerMonitorTest {
 
         @Override
         public void awaitResponse(long deadlineNanos) throws ProbeException {
-            nowNanos = Math.min(deadlineNanos, responseNanos);
-            if (nowNanos < responseNanos) {
-                throw ProbeException.timeout("late");
+            if (failure != null) {
+                throw failure;
             }
         }
 
@@ -151,20 +157,42 @@ class ServerMonitorTest {
 
         FakeServer zeroTimeout = new FakeServer(0);
         zeroTimeout.probe(null);
+        zeroTimeout.probe(ProbeException.timeout("late"));
         assertThat(zeroTimeout.probe(ProbeException.timeout("late")).state()).isEqualTo(ServerState.HUNG);
     }
 
-    @Test
-    void stalledServerIsHungAfterTwiceItsLongestResponseTime() {
-        server.stallMonitor.attach(server.process);
-        server.stallMonitor.setStallTimeout(Duration.ofMillis(250));
-        assertThat(server.probeWithDelay(200)).isEqualTo("RUNNING after 200");
-        assertThat(server.probeWithDelay(1_000)).isEqualTo("HUNG after 400");
-        assertThat(server.probeWithDelay(0)).isEqualTo("RUNNING after 0");
-        server.nowNanos += 120_000_000_000L;
-        assertThat(server.probeWithDelay(1_000)).isEqualTo("HUNG after 250");
+    @ParameterizedTest
+    @CsvSource({"stopped,1500", "disk,6000", "sleeping,10000", "traced,30000"})
+    void timeoutDependsOnWhatTheServerWaitsFor(String cause, long timeoutMillis) {
+        server.timedMonitor.attach(server.process);
         server.maySleep = true;
-        assertThat(server.probeWithDelay(1_000)).isEqualTo("RUNNING after 1000");
+        server.process.stopped = cause.equals("stopped");
+        server.process.waitsForDisk = cause.equals("disk");
+        server.process.traced = cause.equals("traced");
+        server.unansweredAfter(0);
+        assertThat(server.unansweredAfter(timeoutMillis - 1).state()).isNotEqualTo(ServerState.HUNG);
+        assertThat(server.unansweredAfter(1).state()).isEqualTo(ServerState.HUNG);
+    }
+
+    @Test
+    void serverIsNotHungAtTheMomentWhenItsWaitEnds() {
+        server.timedMonitor.attach(server.process);
+        server.process.traced = true;
+        server.unansweredAfter(0);
+        server.process.traced = false;
+        assertThat(server.unansweredAfter(20_000).state()).isNotEqualTo(ServerState.HUNG);
+    }
+
+    @Test
+    void onlyTimeWithoutAnyCpuUseCountsAsPaused() {
+        server.timedMonitor.attach(server.process);
+        server.unansweredAfter(0);
+        assertThat(server.unansweredAfter(700).server().pausedMillis()).isEqualTo(700);
+        server.process.cpuNanos++;
+        assertThat(server.unansweredAfter(700).server().pausedMillis()).isZero();
+        server.unansweredAfter(300);
+        server.process.exitReason = "pid 1 received SIGKILL";
+        assertThat(server.unansweredAfter(100).server().pausedMillis()).isEqualTo(300);
     }
 
     @Test

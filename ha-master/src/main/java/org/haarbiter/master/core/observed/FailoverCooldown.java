@@ -5,12 +5,12 @@ package org.haarbiter.master.core.observed;
  *
  * @param initialMillis the cooldown after the first failover; 0 disables it
  * @param maxMillis the longest cooldown
- * @param resetAfterMillis a failover this long after the previous one resets the count
+ * @param resetAfterMillis a failover this long after the end of the previous cooldown resets the count
  */
 public record FailoverCooldown(int initialMillis, int maxMillis, int resetAfterMillis) {
 
     /** The default cooldown. */
-    public static final FailoverCooldown DEFAULTS = new FailoverCooldown(10_000, 3_600_000, 3_600_000);
+    public static final FailoverCooldown DEFAULTS = new FailoverCooldown(10_000, 3_600_000, 30_000);
 
     /** No cooldown. */
     public static final FailoverCooldown NONE = new FailoverCooldown(0, 0, 0);

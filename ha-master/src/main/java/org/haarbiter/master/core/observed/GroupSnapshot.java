@@ -259,12 +259,14 @@ public record GroupSnapshot(
 
     /**
      * The time from which the member's next heartbeat is overdue: just over the default interval after its last one, or a tenth more than its
-     * longest recent gap. That is too little evidence on its own.
+     * longest recent gap, of which at most half a heartbeat timeout counts. That is too little evidence on its own.
      */
     public long overdueNanos(String member) {
         ReceivedReport lastReport = reports.get(member);
         long lastNanos = lastReport == null ? leadership.listeningSinceNanos() : lastReport.arrivedNanos();
-        return lastNanos + Math.max(MIN_HEARTBEAT_GAP_NANOS, maxGapNanos.getOrDefault(member, 0L) * 11 / 10);
+        long gapNanos =
+                Math.min(maxGapNanos.getOrDefault(member, 0L), Nanos.ofMillis(settings.heartbeatTimeoutMillis()) / 2);
+        return lastNanos + Math.max(MIN_HEARTBEAT_GAP_NANOS, gapNanos * 11 / 10);
     }
 
     /** True if the member's heartbeat is {@linkplain #overdueNanos overdue}. */
@@ -493,6 +495,11 @@ public record GroupSnapshot(
      * if it is within them.
      */
     public @Nullable String lagLimitViolation(ReceivedReport candidate) {
+        return lagLimitViolation(candidate, 0);
+    }
+
+    /** As {@link #lagLimitViolation(ReceivedReport)}, if the primary could accept writes for this much longer. */
+    public @Nullable String lagLimitViolation(ReceivedReport candidate, long delayNanos) {
         Policy policy = adopted().policy();
         Position newest = positions.newest();
         String member = candidate.report().member();
@@ -500,14 +507,15 @@ public record GroupSnapshot(
             return "the lag of " + member + " is unknown: this master has received no report from a writable primary";
         }
         long caughtUpNanos = positions.caughtUpNanos(candidate.received());
+        long writesEndNanos = lastPossibleWriteNanos() - positions.pausedNanos() + delayNanos;
         if (policy.maxLagMillis() > 0
                 && (caughtUpNanos == Long.MIN_VALUE
-                        || lastPossibleWriteNanos() - caughtUpNanos > Nanos.ofMillis(policy.maxLagMillis()))) {
+                        || writesEndNanos - caughtUpNanos > Nanos.ofMillis(policy.maxLagMillis()))) {
             return member
                     + (caughtUpNanos == Long.MIN_VALUE
                             ? " was never seen caught up with the primary"
-                            : " may be missing the writes of the last "
-                                    + (lastPossibleWriteNanos() - caughtUpNanos) / 1_000_000 + " ms")
+                            : " may be missing the writes of the last " + (writesEndNanos - caughtUpNanos) / 1_000_000
+                                    + " ms")
                     + " (the limit is " + policy.maxLagMillis() + " ms)";
         }
         long missing = newest.countAheadOf(candidate.received());
@@ -626,7 +634,8 @@ public record GroupSnapshot(
     public int nextFailoverCount() {
         ConsecutiveFailovers failovers = adopted().history().consecutiveFailovers();
         boolean countExpired =
-                timestampMillis - failovers.lastAtMillis() > settings.cooldown().resetAfterMillis();
+                timestampMillis - failovers.lastAtMillis() - settings.cooldown().durationMillis(failovers.count())
+                        > settings.cooldown().resetAfterMillis();
         return countExpired ? 1 : failovers.count() + 1;
     }
 

@@ -2,6 +2,7 @@ package org.haarbiter.master.core.observed;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import org.haarbiter.common.model.position.Position;
 import org.jspecify.annotations.Nullable;
 
@@ -34,6 +35,7 @@ public final class PositionHistory {
 
     private final List<Sample> samples = new ArrayList<>();
     private int characters;
+    private long pausedNanos;
 
     /**
      * Records the primary's {@linkplain ReceivedReport#logged position} at the time of a probe. The arrival time is not usable: a heartbeat can be
@@ -58,8 +60,19 @@ public final class PositionHistory {
     }
 
     public void clear() {
+        pausedNanos = 0;
         samples.clear();
         characters = 0;
+    }
+
+    /** Records the primary's latest {@link org.haarbiter.common.model.ServerStatus#pausedMillis}. */
+    public void setPausedMillis(long millis) {
+        pausedNanos = TimeUnit.MILLISECONDS.toNanos(millis);
+    }
+
+    /** For how long since its last position the primary is known to have executed no write. No replica falls behind meanwhile. */
+    public long pausedNanos() {
+        return pausedNanos;
     }
 
     /** The primary's last reported position; null if there is none. */

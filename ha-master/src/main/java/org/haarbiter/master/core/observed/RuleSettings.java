@@ -123,4 +123,12 @@ public record RuleSettings(
     long fenceWaitNanos() {
         return Nanos.ofMillis(Leases.fencingMillis(leaseMillis)) * (1_000 + maxClockDriftPerMille) / 1_000;
     }
+
+    /**
+     * How long a group that can lose writes waits for an unreachable primary. After a pause as long as the lease, its next heartbeat may
+     * still wait for TCP's retransmission.
+     */
+    public long returnTimeoutMillis() {
+        return (long) leaseMillis + heartbeatTimeoutMillis;
+    }
 }

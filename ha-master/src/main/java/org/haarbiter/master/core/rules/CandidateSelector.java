@@ -21,6 +21,7 @@ import org.jspecify.annotations.Nullable;
 final class CandidateSelector {
     private static final List<Step> STEPS = List.of(
             CandidateSelector::awaitHook,
+            byPosition(SelectionByPosition::resumedPrimary),
             CandidateSelector::continueCatchUp,
             CandidateSelector::awaitSeals,
             CandidateSelector::keepOldPrimary,

@@ -1,11 +1,14 @@
 package org.haarbiter.master.core.rules;
 
+import java.util.List;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.Verdict.Block;
 import org.haarbiter.master.core.rules.Verdict.Fire;
+import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.SwitchEntries.SwitchStarted;
 import org.haarbiter.master.core.state.Trigger;
@@ -29,6 +32,37 @@ final class FailoverInitiator {
         return snapshot.primaryExited() || snapshot.isInState(ServerState.HUNG, primary)
                 ? lastReport.report().detail()
                 : null;
+    }
+
+    /**
+     * Like {@link #startIfReady} for a primary that may only be paused. A group that can lose writes gives it time to return, because no
+     * replica is known to have its last ones. That wait ends early rather than put every replica beyond the lag limit.
+     *
+     * @param returnNanos the time until which the primary may return
+     * @param failoverNanos how long after the start of the failover the primary may still accept writes
+     */
+    static Verdict startUnlessPaused(
+            GroupSnapshot snapshot, Trigger trigger, String cause, long returnNanos, long failoverNanos) {
+        return snapshot.nowNanos() < returnNanos && gainsByWaiting(snapshot, failoverNanos)
+                ? new Block(
+                        cause + "; waiting for it to return, because a failover could lose its last writes",
+                        false,
+                        returnNanos)
+                : startIfReady(snapshot, trigger, cause);
+    }
+
+    private static boolean gainsByWaiting(GroupSnapshot snapshot, long failoverNanos) {
+        Durability durability = snapshot.adopted().durability();
+        if (durability == Durability.LOSSLESS) {
+            return false;
+        }
+        // The rest allows for the failover itself.
+        long delayNanos = failoverNanos + Nanos.ofMillis(snapshot.settings().heartbeatTimeoutMillis()) / 2;
+        List<String> candidates = Readiness.of(snapshot).candidates();
+        return snapshot.runningReplicas().stream()
+                .anyMatch(replica -> candidates.contains(replica.report().member())
+                        && (durability != Durability.BOUNDED
+                                || snapshot.lagLimitViolation(replica, delayNanos) == null));
     }
 
     /** Starts a failover only if it could succeed: enough replicas can be sealed, or one can be promoted. */
@@ -65,7 +99,7 @@ final class FailoverInitiator {
                         target,
                         null,
                         false,
-                        trigger.isFailover() ? snapshot.nextFailoverCount() : 0,
+                        trigger.startsCooldown() ? snapshot.nextFailoverCount() : 0,
                         snapshot.settings().hooks().hasAfterHook(),
                         "rule " + trigger.name(),
                         cause,

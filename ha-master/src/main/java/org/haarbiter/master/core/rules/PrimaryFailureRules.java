@@ -3,6 +3,7 @@ package org.haarbiter.master.core.rules;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.HighWaterMarks;
+import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.Verdict.Skip;
 import org.haarbiter.master.core.state.Group;
@@ -80,9 +81,16 @@ final class PrimaryFailureRules {
         if (primary == null || !snapshot.isInState(ServerState.HUNG, group.primary())) {
             return new Skip(group.primary() + " is not hung");
         }
-        return FailoverInitiator.startIfReady(
+        long leaseNanos = Nanos.ofMillis(snapshot.settings().leaseMillis());
+        long pausedSinceNanos = Math.min(
+                primary.since().stateNanos(),
+                primary.arrivedNanos() - snapshot.positions().pausedNanos());
+        // The fence then gives the server the rest of its lease.
+        return FailoverInitiator.startUnlessPaused(
                 snapshot,
                 Trigger.PRIMARY_HUNG,
-                group.primary() + " is hung: " + primary.report().detail());
+                group.primary() + " is hung: " + primary.report().detail(),
+                pausedSinceNanos + leaseNanos,
+                leaseNanos);
     }
 }

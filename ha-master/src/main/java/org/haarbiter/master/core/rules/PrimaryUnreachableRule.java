@@ -73,7 +73,17 @@ final class PrimaryUnreachableRule {
                         + " still receives data from its server, so only its agent may have failed");
             }
         }
-        return FailoverInitiator.startIfReady(snapshot, Trigger.PRIMARY_UNREACHABLE, cause);
+        ReceivedReport primaryReport = snapshot.reportOf(primary);
+        if (primaryReport == null) {
+            return FailoverInitiator.startIfReady(snapshot, Trigger.PRIMARY_UNREACHABLE, cause);
+        }
+        return FailoverInitiator.startUnlessPaused(
+                snapshot,
+                Trigger.PRIMARY_UNREACHABLE,
+                cause,
+                primaryReport.arrivedNanos()
+                        + Nanos.ofMillis(snapshot.settings().returnTimeoutMillis()),
+                0);
     }
 
     /** True if the group need not wait for the heartbeat timeout, because sealing alone stops the old primary. */

@@ -80,7 +80,7 @@ public enum Rule {
             Scope.NOT_SHARDS,
             DrainRules::checkAbort),
     SELECT_FAILOVER_CANDIDATE(
-            "In a failover, the candidate is selected once it is proved that the old primary cannot write and no data is lost. A preferred replica that is behind first catches up from the most advanced one.",
+            "In a failover, the candidate is selected once it is proved that the old primary cannot write and no data is lost. A preferred replica that is behind first catches up from the most advanced one. A group that can lose writes keeps an old primary that responds again.",
             Scope.NOT_SHARDS,
             CandidateSelector::check),
     DNS_PUBLISHED(
@@ -113,7 +113,7 @@ public enum Rule {
             Scope.NOT_SHARDS,
             PrimaryFailureRules::checkRestarted),
     PRIMARY_HUNG(
-            "When the primary's process is alive but does not respond, it is killed and a replica is promoted.",
+            "When the primary's process is alive but does not respond, a replica is promoted. A group that can lose writes first waits until the pause has lasted a lease.",
             Scope.WITH_LEASES,
             PrimaryFailureRules::checkHung),
     PRIMARY_RESET(
@@ -121,7 +121,7 @@ public enum Rule {
             Scope.NOT_SHARDS,
             PrimaryFailureRules::checkReset),
     PRIMARY_UNREACHABLE(
-            "When the primary is unreachable from both the masters and its replicas, a replica is promoted. A lossless group does not wait for the heartbeat timeout if the primary's host responds to no probe from its replicas.",
+            "When the primary is unreachable from both the masters and its replicas, a replica is promoted. A lossless group does not wait for the heartbeat timeout if the primary's host responds to no probe from its replicas. A group that can lose writes waits for a lease and a heartbeat timeout.",
             snapshot -> snapshot.adopted().protocol().usesLeases()
                     ? PrimaryUnreachableRule.check(snapshot)
                     : ShardRules.checkUnreachable(snapshot)),

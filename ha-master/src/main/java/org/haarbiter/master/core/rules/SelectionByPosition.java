@@ -6,11 +6,15 @@ import java.util.stream.Collectors;
 import org.haarbiter.common.model.Proof;
 import org.haarbiter.common.model.Proof.Basis;
 import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.Verdict.Block;
 import org.haarbiter.master.core.rules.Verdict.Fire;
 import org.haarbiter.master.core.state.Durability;
+import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
+import org.haarbiter.master.core.state.Phase;
+import org.haarbiter.master.core.state.Trigger;
 import org.jspecify.annotations.Nullable;
 
 /** The steps of {@link CandidateSelector} for a group without required acks, and after an operator has accepted data loss. Stateless. */
@@ -37,6 +41,59 @@ final class SelectionByPosition {
     }
 
     private SelectionByPosition() {}
+
+    /**
+     * Calls the failover off if the old primary was only paused: the same process responds again, and has every write that it
+     * acknowledged. After a failure during another switch, it is kept only if no replica has all of them.
+     */
+    static @Nullable Verdict resumedPrimary(Selection selection) {
+        GroupSnapshot snapshot = selection.snapshot();
+        Group group = selection.group();
+        Phase.Sealing sealing = selection.sealing();
+        ReceivedReport primary = snapshot.runningReport(group.primary());
+        if (primary == null
+                || group.durability() == Durability.LOSSLESS
+                || primary.wasRestarted(group)
+                || !primary.data().isComplete()
+                || !primary.data().isValid()
+                || !CandidateFilter.isEligibleAgain(snapshot, primary, sealing)
+                || !(sealing.trigger().isSuspicion() || hasOnlyCopy(selection, primary))) {
+            return null;
+        }
+        if (primary.isFenced(group.epoch())) {
+            return snapshot.runningReplicas().stream().anyMatch(replica -> isAhead(snapshot, replica, primary))
+                    ? null
+                    : selection.select(
+                            primary,
+                            ProofBuilder.complete(
+                                    snapshot,
+                                    Basis.OWN_HISTORY,
+                                    "it responds again, and has every write that it acknowledged"));
+        }
+        // It may not be receiving the leader's responses.
+        long timeoutNanos = Nanos.ofMillis(snapshot.settings().returnTimeoutMillis());
+        return snapshot.phaseNanos() < timeoutNanos
+                ? new Block(group.primary()
+                        + " responds again; waiting for it to be fenced, so that it can stay the primary")
+                : null;
+    }
+
+    private static boolean hasOnlyCopy(Selection selection, ReceivedReport primary) {
+        Trigger trigger = selection.sealing().trigger();
+        return (trigger == Trigger.CANDIDATE_LOST || trigger == Trigger.DRAIN_LOST)
+                && selection.oldPrimary() != null
+                && selection.unsealed().isEmpty()
+                && selection.sealed().stream()
+                        .noneMatch(replica -> PositionComparison.coversAll(
+                                selection.snapshot(), replica.received(), List.of(primary)));
+    }
+
+    /** Redis remembers only two histories, so after repeated fences a replica's position may be unrelated to its primary's. */
+    private static boolean isAhead(GroupSnapshot snapshot, ReceivedReport replica, ReceivedReport primary) {
+        return !PositionComparison.coversAll(snapshot, primary.received(), List.of(replica))
+                && (!snapshot.adopted().protocol().resyncsAutomatically()
+                        || PositionComparison.shareHistory(replica.received(), primary.received()));
+    }
 
     /** Every later step relies on this one. Model rule: {@code WAIT_FOR_LEASE}. */
     static @Nullable Verdict awaitFence(Selection selection) {

@@ -260,9 +260,13 @@ public final class SiteLossPredictor {
         Member candidate = candidates.get(0);
         long cooldownMillis = now.cooldownRemainingMillis();
         // Sealed replicas stop a primary that waits for acks. Any other one must lose its lease.
-        long detectionMillis = Math.max(
-                now.settings().heartbeatTimeoutMillis(),
-                group.isLosslessByAcks() ? 0 : GoalPlanner.steadyLeaseMillis(group, primary.report(), now.settings()));
+        long detectionMillis = group.durability() != Durability.LOSSLESS
+                ? now.settings().returnTimeoutMillis()
+                : Math.max(
+                        now.settings().heartbeatTimeoutMillis(),
+                        group.isLosslessByAcks()
+                                ? 0
+                                : GoalPlanner.steadyLeaseMillis(group, primary.report(), now.settings()));
         long waitMillis = Math.max(cooldownMillis, detectionMillis);
         String reason =
                 describeFailover(candidates) + (cooldownMillis > 0 ? ", once the failover cooldown has ended." : ".");

@@ -23,16 +23,16 @@ public enum Trigger {
     /** An operator requested the switch. */
     MANUAL;
 
+    /** True if the primary has only stopped responding, and so may turn out to have been paused. */
+    public boolean isSuspicion() {
+        return this == PRIMARY_HUNG || this == PRIMARY_UNREACHABLE;
+    }
+
     /**
-     * True if another member takes over from a failed primary. A restart does not count, nor does a second candidate
-     * for the same failure.
+     * True if another member takes over from a primary whose failure is certain. A suspicion may be wrong, and must not delay the
+     * failover after a real failure. A restart does not count, nor does a failure during another switch.
      */
-    public boolean isFailover() {
-        return this == PRIMARY_DEAD
-                || this == PRIMARY_HUNG
-                || this == PRIMARY_RESET
-                || this == PRIMARY_UNREACHABLE
-                || this == PRIMARY_ISOLATED
-                || this == DRAIN_LOST;
+    public boolean startsCooldown() {
+        return this == PRIMARY_DEAD || this == PRIMARY_RESET || this == PRIMARY_ISOLATED;
     }
 }

@@ -122,7 +122,7 @@ public final class ContainerFailover {
         }
     }
 
-    /** Ends the fault. A hung server needs no help: its agent kills it, and Docker restarts it. */
+    /** Ends the fault. A hung server needs no help: its agent kills it once its lease has expired, and Docker restarts it. */
     public void heal() throws IOException {
         switch (fault) {
             case KILL -> stack.compose("start", member);

@@ -88,19 +88,19 @@ public final class FaultScenarios {
                     .onlyFor(REDIS),
             FaultScenario.of(
                     "freeze-primary",
-                    5,
+                    9,
                     FaultScenarios::freezePrimary,
                     s -> SWITCH,
                     "the primary's server is frozen (SIGSTOP)"),
             FaultScenario.of(
                     "partition-primary",
-                    5,
+                    8,
                     s -> partition(s, s.primaryWithClients(), s.hostsExcept(s.primaryWithClients())),
                     s -> SWITCH,
                     "the primary's host, with a client, is partitioned from all other hosts"),
             FaultScenario.of(
                     "power-loss",
-                    4,
+                    8,
                     FaultScenarios::cutPower,
                     s -> SWITCH,
                     "the primary's host loses power: no agent reports it, and no connection is reset"),
@@ -131,7 +131,7 @@ public final class FaultScenarios {
                     "the primary's host is partitioned from the masters only"),
             FaultScenario.of(
                     "drop-primary-outbound",
-                    5,
+                    8,
                     s -> {
                         s.network().partitionOneWay(s.primaryWithClients(), s.hostsExcept(s.primaryWithClients()));
                         return s.network()::healAll;
@@ -140,7 +140,7 @@ public final class FaultScenarios {
                     "packets from the primary's host are dropped, except to a client on its side"),
             FaultScenario.of(
                     "drop-primary-inbound",
-                    5,
+                    8,
                     s -> {
                         s.network().partitionOneWay(s.hostsExcept(s.primaryWithClients()), s.primaryWithClients());
                         return s.network()::healAll;
@@ -149,7 +149,7 @@ public final class FaultScenarios {
                     "packets to the primary's host are dropped, except from a client on its side"),
             FaultScenario.of(
                             "partition-site",
-                            6,
+                            9,
                             s -> {
                                 List<VirtualNetwork.Node> side = s.primarySiteWithLeader();
                                 return partition(s, side, s.hostsExcept(side));
@@ -259,7 +259,7 @@ public final class FaultScenarios {
             primaryDiskFault(
                     "hung-disk",
                     d -> {
-                        d.hang(DISK_SECONDS);
+                        d.hang(2 * DISK_SECONDS);
                         return () -> {};
                     },
                     s -> SWITCH,

@@ -47,7 +47,8 @@ public final class LocalServer {
                 settings.address(),
                 probe,
                 settings.timeouts().probeTimeoutMillis(),
-                settings.timeouts().busyTimeoutMillis());
+                settings.timeouts().busyTimeoutMillis(),
+                settings.timeouts().diskTimeoutMillis());
     }
 
     public MysqlSettings settings() {
