@@ -559,6 +559,7 @@ install_tools() {
   local missing=()
   on_path ip >/dev/null || missing+=(iproute2)
   on_path nft >/dev/null || missing+=(nftables)
+  on_path gdb >/dev/null || missing+=(gdb)
   on_path ps >/dev/null || missing+=(procps)
   on_path curl >/dev/null || missing+=(curl)
   on_path mkfs.ext4 >/dev/null || missing+=(e2fsprogs)

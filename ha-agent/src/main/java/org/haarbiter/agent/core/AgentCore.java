@@ -541,6 +541,14 @@ public final class AgentCore {
         return fencing.mayNeedFence(observation(), goal, reconciler.state());
     }
 
+    /** True if this agent has enabled writes on a single server that nothing but a fence keeps from acknowledging them. */
+    public boolean isWritableWithoutAcks() {
+        return reconciler.state().writableEpoch() > 0
+                && fencing.fenceGraceNanos() == 0
+                && capabilities.protocol().usesLeases()
+                && !capabilities.protocol().streamed();
+    }
+
     /** True while the lease allows enabling writes in the epoch. Thread-safe. */
     public boolean hasLease(long epoch, long nowNanos) {
         return lease.allows(epoch, nowNanos);

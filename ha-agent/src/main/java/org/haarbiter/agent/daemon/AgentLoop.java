@@ -97,6 +97,7 @@ public final class AgentLoop implements AutoCloseable {
     private final EventExecutor eventLoop;
     private final WatchdogReporter watchdog;
     private final @Nullable VirtualIpHolder virtualIps;
+    private final ReplyGateHolder replyGate;
     private volatile boolean probed;
     private volatile boolean closed;
     private volatile @Nullable Failure lastFailure;
@@ -170,6 +171,7 @@ public final class AgentLoop implements AutoCloseable {
      * @param watchdog notified after each loop iteration unless a fence is stuck, in which case another process should
      *     fence
      * @param virtualIps started and stopped with the loop; null for none
+     * @param replyGate closed with the loop
      */
     AgentLoop(
             AgentCore core,
@@ -183,7 +185,8 @@ public final class AgentLoop implements AutoCloseable {
             Path exportDirectory,
             EventExecutor eventLoop,
             WatchdogReporter watchdog,
-            @Nullable VirtualIpHolder virtualIps) {
+            @Nullable VirtualIpHolder virtualIps,
+            ReplyGateHolder replyGate) {
         this.core = core;
         this.engine = engine;
         this.timing = timing;
@@ -196,6 +199,7 @@ public final class AgentLoop implements AutoCloseable {
         this.eventLoop = eventLoop;
         this.watchdog = watchdog;
         this.virtualIps = virtualIps;
+        this.replyGate = replyGate;
         this.probeExecutor = Executors.newSingleThreadExecutor(DaemonThreads.factory("agent-probe"));
         this.commandExecutor = Executors.newSingleThreadExecutor(DaemonThreads.factory("agent-command"));
         this.fenceExecutor = Executors.newSingleThreadExecutor(DaemonThreads.factory("agent-fence"));
@@ -340,6 +344,7 @@ public final class AgentLoop implements AutoCloseable {
             if (virtualIps != null) {
                 virtualIps.update(virtualIpInput(now));
             }
+            replyGate.update(core.isWritableWithoutAcks(), core.leaseRemainingNanos(now) > 0, now);
             lastGraceNanos = core.graceNanos(now) > 0 ? now : lastGraceNanos;
             if (fenceStartNanos == 0 || now - Math.max(fenceStartNanos, lastGraceNanos) < FENCE_STUCK_NANOS) {
                 watchdog.recordProgress(now);
@@ -797,6 +802,7 @@ public final class AgentLoop implements AutoCloseable {
         commandExecutor.shutdownNow();
         fenceExecutor.shutdownNow();
         rebuildExecutor.shutdownNow();
+        replyGate.close();
         if (virtualIps != null) {
             virtualIps.stop(false);
         }

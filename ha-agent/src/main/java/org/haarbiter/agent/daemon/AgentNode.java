@@ -284,7 +284,8 @@ public final class AgentNode implements AutoCloseable {
                 stateDirectory.resolve("errant-transactions"),
                 linkLoop.executor(),
                 watchdog,
-                virtualIps);
+                virtualIps,
+                new ReplyGateHolder(identity.address(), timing));
         listener.loop = loop;
         masters.deliverTo(new MasterLinks.Handlers(
                 this::onResponse, this::onRoster, passwordKeeper == null ? task -> {} : passwordKeeper::onAnnounced));

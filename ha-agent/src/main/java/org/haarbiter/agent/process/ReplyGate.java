@@ -1,0 +1,270 @@
+package org.haarbiter.agent.process;
+
+import com.sun.jna.LastErrorException;
+import com.sun.jna.Memory;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.channels.DatagramChannel;
+import java.nio.charset.StandardCharsets;
+import java.util.stream.Stream;
+
+/**
+ * Makes the kernel withhold a server's replies once neither the server nor its agent has sent anything for a while. A server that was
+ * paused together with its agent would otherwise acknowledge waiting writes as it resumes, before the agent can fence it.
+ *
+ * <p>The gate is an nftables table that belongs to this object's netlink socket, so it disappears with the process. It needs CAP_NET_ADMIN
+ * and Linux 5.12. In the notation of nft(8), its output chain is:
+ *
+ * <pre>
+ * ip saddr ADDRESS udp dport PORT oiftype loopback                            update &#64;open { PORT }
+ * ip saddr ADDRESS tcp sport PORT tcp flags psh   tcp sport &#64;open             update &#64;open { PORT }
+ * ip saddr ADDRESS tcp sport PORT tcp flags ! rst tcp sport != &#64;open oiftype != loopback drop
+ * </pre>
+ *
+ * <p>The element of the set {@code open} expires. The server's own traffic keeps it alive, so a pause of the agent alone stops no client.
+ * Only the agent's datagram brings it back. Changing the table for each renewal instead would make other firewall tools retry their changes.
+ * Thread-safe.
+ */
+public final class ReplyGate implements AutoCloseable {
+    private static final int AF_NETLINK = 16;
+    private static final int NETLINK_NETFILTER = 12;
+    private static final int BUFFER_BYTES = 8192;
+    private static final int HEADER_BYTES = 16;
+
+    // linux/netfilter/nfnetlink.h and nf_tables.h. The numbers of attributes are named where they are used.
+    private static final int SUBSYSTEM = 10;
+    private static final int BATCH_BEGIN = 16;
+    private static final int BATCH_END = 17;
+    private static final int NEW_TABLE = SUBSYSTEM << 8;
+    private static final int NEW_CHAIN = SUBSYSTEM << 8 | 3;
+    private static final int NEW_RULE = SUBSYSTEM << 8 | 6;
+    private static final int NEW_SET = SUBSYSTEM << 8 | 9;
+    private static final int NEW_ELEMENT = SUBSYSTEM << 8 | 12;
+    private static final int REQUEST = 0x1;
+    private static final int REQUEST_CREATE_APPEND = 0xc01;
+    private static final int NESTED = 0x8000;
+    private static final int FAMILY_IPV4 = 2;
+    private static final int FAMILY_IPV6 = 10;
+    private static final int TABLE_OWNED = 0x2;
+    private static final int HOOK_OUTPUT = 3;
+    private static final int SET_TIMEOUT_DYNAMIC = 0x30;
+    private static final int TYPE_PORT = 13;
+    private static final int META_OUTPUT_TYPE = 9;
+    private static final int META_PROTOCOL = 16;
+    private static final int NETWORK_HEADER = 1;
+    private static final int TRANSPORT_HEADER = 2;
+    private static final int REGISTER = 1;
+
+    private static final byte TCP = 6;
+    private static final byte UDP = 17;
+    private static final int TCP_FLAGS_OFFSET = 13;
+    private static final byte TCP_RST = 0x4;
+    private static final byte TCP_PSH = 0x8;
+    private static final short LOOPBACK = 772;
+    private static final String CHAIN = "output";
+    private static final String SET = "open";
+
+    private final InetSocketAddress server;
+    private final DatagramChannel renewals;
+    private int fd = -1;
+
+    /**
+     * Installs an open gate.
+     *
+     * @param server an address of this host, and the server's port
+     * @param timeoutMillis the gate closes after this long without a {@link #renew} or any data from the server
+     * @throws IOException if the kernel or the process's privileges do not allow it
+     */
+    public ReplyGate(InetSocketAddress server, long timeoutMillis) throws IOException {
+        this.server = server;
+        this.renewals = DatagramChannel.open();
+        try {
+            renewals.bind(new InetSocketAddress(server.getAddress(), 0)).configureBlocking(false);
+            install(batch(
+                    server.getAddress(), server.getPort(), renewals.socket().getLocalPort(), timeoutMillis));
+        } catch (IOException e) {
+            close();
+            throw e;
+        }
+    }
+
+    private void install(byte[] batch) throws IOException {
+        int errno;
+        try (Memory memory = new Memory(BUFFER_BYTES)) {
+            fd = LibC.socket(AF_NETLINK, LibC.SOCK_RAW | LibC.SOCK_CLOEXEC, NETLINK_NETFILTER);
+            memory.write(0, batch, 0, batch.length);
+            LibC.send(fd, memory, batch.length, 0);
+            // The kernel has processed the batch before send returns, and responds only to a failure.
+            LibC.recv(fd, memory, BUFFER_BYTES, LibC.MSG_DONTWAIT);
+            errno = -memory.getInt(HEADER_BYTES);
+        } catch (LastErrorException e) {
+            errno = e.getErrorCode() == LibC.EAGAIN ? 0 : e.getErrorCode();
+        }
+        if (errno != 0) {
+            throw new IOException(
+                    errno == LibC.EPERM ? "the agent lacks CAP_NET_ADMIN" : "nftables returns errno " + errno);
+        }
+    }
+
+    private static byte[] batch(InetAddress address, int port, int id, long timeoutMillis) {
+        byte[] ip = address.getAddress();
+        int family = ip.length == 4 ? FAMILY_IPV4 : FAMILY_IPV6;
+        byte[] key = ByteBuffer.allocate(2).putShort((short) port).array();
+        byte[] loopback = ByteBuffer.allocate(2)
+                .order(ByteOrder.nativeOrder())
+                .putShort(LOOPBACK)
+                .array();
+        // The table, chain, set, rule and element messages all begin with this attribute.
+        byte[] table = text(1, "ha_arbiter_" + port + "_" + id);
+
+        byte[] fromAddress = join(load(NETWORK_HEADER, ip.length == 4 ? 12 : 8, ip.length), compare(true, ip));
+        byte[] sourcePort = load(TRANSPORT_HEADER, 0, 2);
+        byte[] fromServer = join(fromAddress, meta(META_PROTOCOL), compare(true, TCP), sourcePort, compare(true, key));
+        // The set's name, the operation "update", and the key's register.
+        byte[] keepOpen = expression("dynset", text(1, SET), number(3, 1), number(4, REGISTER));
+        // The verdict register, and the verdict "drop".
+        byte[] drop = expression("immediate", number(1, 0), nested(2, nested(2, number(1, 0))));
+
+        byte[] renewal = join(
+                fromAddress,
+                meta(META_PROTOCOL),
+                compare(true, UDP),
+                meta(META_OUTPUT_TYPE),
+                compare(true, loopback),
+                load(TRANSPORT_HEADER, 2, 2),
+                compare(true, key),
+                keepOpen);
+        byte[] activity = join(fromServer, hasTcpFlag(TCP_PSH, true), sourcePort, isOpen(true), keepOpen);
+        // The agent's own connection is local, and a reset must reach the client.
+        byte[] closed = join(
+                fromServer,
+                isOpen(false),
+                hasTcpFlag(TCP_RST, false),
+                meta(META_OUTPUT_TYPE),
+                compare(false, loopback),
+                drop);
+        return join(
+                message(BATCH_BEGIN, REQUEST, 0),
+                create(NEW_TABLE, family, table, number(2, TABLE_OWNED)),
+                // The name, the hook with its priority, and the type.
+                create(
+                        NEW_CHAIN,
+                        family,
+                        table,
+                        text(3, CHAIN),
+                        nested(4, number(1, HOOK_OUTPUT), number(2, 0)),
+                        text(7, "filter")),
+                // The name, the flags, the key's type and length, an ID, and the timeout.
+                create(
+                        NEW_SET,
+                        family,
+                        table,
+                        text(2, SET),
+                        number(3, SET_TIMEOUT_DYNAMIC),
+                        number(4, TYPE_PORT),
+                        number(5, key.length),
+                        number(10, 1),
+                        attribute(
+                                11,
+                                ByteBuffer.allocate(Long.BYTES)
+                                        .putLong(timeoutMillis)
+                                        .array())),
+                create(NEW_ELEMENT, family, table, text(2, SET), nested(3, nested(1, value(1, key)))),
+                create(NEW_RULE, family, table, text(2, CHAIN), nested(4, renewal)),
+                create(NEW_RULE, family, table, text(2, CHAIN), nested(4, activity)),
+                create(NEW_RULE, family, table, text(2, CHAIN), nested(4, closed)),
+                message(BATCH_END, REQUEST, 0));
+    }
+
+    // Expressions. Each loads the register, or tests it.
+
+    private static byte[] load(int header, int offset, int length) {
+        return expression("payload", number(1, REGISTER), number(2, header), number(3, offset), number(4, length));
+    }
+
+    private static byte[] meta(int key) {
+        return expression("meta", number(1, REGISTER), number(2, key));
+    }
+
+    private static byte[] compare(boolean equal, byte... bytes) {
+        return expression("cmp", number(1, REGISTER), number(2, equal ? 0 : 1), value(3, bytes));
+    }
+
+    private static byte[] hasTcpFlag(byte flag, boolean set) {
+        // The source and destination registers, the length, and the operands of AND and XOR.
+        byte[] mask = expression(
+                "bitwise", number(1, REGISTER), number(2, REGISTER), number(3, 1), value(4, flag), value(5, (byte) 0));
+        return join(load(TRANSPORT_HEADER, TCP_FLAGS_OFFSET, 1), mask, compare(!set, (byte) 0));
+    }
+
+    private static byte[] isOpen(boolean open) {
+        return expression("lookup", text(1, SET), number(2, REGISTER), number(5, open ? 0 : 1));
+    }
+
+    private static byte[] expression(String name, byte[]... attributes) {
+        return nested(1, text(1, name), nested(2, attributes));
+    }
+
+    // The encoding of netlink. Headers are in the host's byte order, and numbers in the network's.
+
+    private static byte[] create(int type, int family, byte[]... attributes) {
+        return message(type, REQUEST_CREATE_APPEND, family, attributes);
+    }
+
+    private static byte[] message(int type, int flags, int family, byte[]... attributes) {
+        byte[] body = join(new byte[] {(byte) family, 0, 0, SUBSYSTEM}, join(attributes));
+        ByteBuffer message = ByteBuffer.allocate(HEADER_BYTES + body.length).order(ByteOrder.nativeOrder());
+        message.putInt(message.capacity()).putShort((short) type).putShort((short) flags);
+        return message.putLong(0).put(body).array();
+    }
+
+    private static byte[] value(int type, byte... bytes) {
+        return nested(type, attribute(1, bytes));
+    }
+
+    private static byte[] number(int type, int value) {
+        return attribute(type, ByteBuffer.allocate(Integer.BYTES).putInt(value).array());
+    }
+
+    private static byte[] text(int type, String value) {
+        return attribute(type, (value + "\0").getBytes(StandardCharsets.US_ASCII));
+    }
+
+    private static byte[] nested(int type, byte[]... attributes) {
+        return attribute(type | NESTED, join(attributes));
+    }
+
+    private static byte[] attribute(int type, byte[] payload) {
+        int length = 4 + payload.length;
+        ByteBuffer padded = ByteBuffer.allocate((length + 3) & ~3).order(ByteOrder.nativeOrder());
+        return padded.putShort((short) length)
+                .putShort((short) type)
+                .put(payload)
+                .array();
+    }
+
+    private static byte[] join(byte[]... parts) {
+        ByteBuffer all = ByteBuffer.allocate(
+                Stream.of(parts).mapToInt(part -> part.length).sum());
+        Stream.of(parts).forEach(all::put);
+        return all.array();
+    }
+
+    /** Opens the gate for another timeout. Does not block. */
+    public void renew() throws IOException {
+        renewals.send(ByteBuffer.allocate(1), server);
+    }
+
+    /** Removes the gate. TCP then delivers the replies that it has withheld, unless their connections were reset. */
+    @Override
+    public synchronized void close() throws IOException {
+        if (fd >= 0) {
+            LibC.close(fd);
+            fd = -1;
+        }
+        renewals.close();
+    }
+}

@@ -1,0 +1,252 @@
+package org.haarbiter.system.failover;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.io.InputStreamReader;
+import java.net.Socket;
+import java.net.SocketException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.time.Duration;
+import java.util.Objects;
+import org.haarbiter.common.api.GroupView;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.system.RootPrivileges;
+import org.haarbiter.system.SharedResources;
+import org.haarbiter.testkit.DatabaseServer;
+import org.haarbiter.testkit.Polling;
+import org.haarbiter.testkit.RedisServer;
+import org.haarbiter.testkit.ServerBinaries;
+import org.haarbiter.testkit.TestAccount;
+import org.haarbiter.testkit.WriteWorkload;
+import org.haarbiter.testkit.cluster.TestCluster;
+import org.haarbiter.testkit.cluster.TestClusterSpec;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.TestMethodOrder;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import redis.clients.jedis.Jedis;
+
+/** A primary that is paused or waits, with the default timing. Each server has a network namespace of its own. */
+@Tag("pauses")
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+class PausesIT {
+    @RegisterExtension
+    static final SharedResources SHARED = new SharedResources("pauses");
+
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
+    /** Longer than the probe and heartbeat timeouts and the shortest lease, and shorter than the full lease. */
+    private static final long PAUSE_MILLIS = 2_400;
+
+    private @Nullable TestCluster started;
+    private long nextId = 1;
+
+    private interface Pause {
+        void run(DatabaseServer primary) throws Exception;
+    }
+
+    @BeforeEach
+    void assumeNamespaces() {
+        RootPrivileges.assumeNetworkNamespaces();
+    }
+
+    private static TestCluster open(TestClusterSpec.Engine engine) throws Exception {
+        return TestCluster.open(new TestClusterSpec(
+                engine,
+                3,
+                Files.createDirectory(SHARED.workDir().resolve(engine.label())),
+                true,
+                1,
+                "normal",
+                engine.mayBeLossless() ? "lossless" : "bounded",
+                "failover-cooldown: {initial-millis: 600000}\n"));
+    }
+
+    private TestCluster redis() throws Exception {
+        if (started == null) {
+            started = SHARED.add(open(TestClusterSpec.Engine.REDIS));
+        }
+        started.recover(TIMEOUT);
+        return started;
+    }
+
+    @Test
+    @Order(1)
+    void losslessPrimarySurvivesDebugger() throws Exception {
+        try (TestCluster cluster = open(TestClusterSpec.Engine.MARIADB)) {
+            cluster.recover(TIMEOUT);
+            verifyHarmless(
+                    cluster,
+                    primary -> ServerBinaries.run(
+                            "gdb",
+                            "-q",
+                            "-nx",
+                            "-batch",
+                            "--readnever",
+                            "-p",
+                            Long.toString(primary.pid()),
+                            "-ex",
+                            "shell sleep 6"));
+        }
+    }
+
+    @Test
+    @Order(2)
+    void redisPrimarySurvivesClientPause() throws Exception {
+        verifyHarmless(redis(), primary -> {
+            try (Jedis admin = ((RedisServer) primary).connect(TestAccount.ROOT, (int) TIMEOUT.toMillis())) {
+                admin.clientPause(7_000);
+                admin.ping();
+            }
+        });
+    }
+
+    @Test
+    @Order(3)
+    void redisPrimarySurvivesPausesOfItsProcessAgentHostAndLink() throws Exception {
+        TestCluster cluster = redis();
+        verifyHarmless(cluster, primary -> {
+            primary.freeze();
+            Thread.sleep(PAUSE_MILLIS);
+            primary.thaw();
+        });
+        verifyHarmless(cluster, primary -> {
+            cluster.agent(primary.name()).freeze();
+            try {
+                Thread.sleep(2 * PAUSE_MILLIS);
+                try (Socket client = logIn(cluster, primary)) {
+                    assertThat(reply(send(client, "SET without-agent 1"))).isEqualTo("+OK");
+                }
+            } finally {
+                cluster.agent(primary.name()).thaw();
+            }
+        });
+        verifyHarmless(cluster, primary -> {
+            freezeHost(cluster, primary);
+            Thread.sleep(PAUSE_MILLIS);
+            thawHost(cluster, primary);
+        });
+        verifyHarmless(cluster, primary -> {
+            cluster.servers().setIsolated(primary.name(), true);
+            Thread.sleep(PAUSE_MILLIS);
+            cluster.servers().setIsolated(primary.name(), false);
+        });
+    }
+
+    @Test
+    @Order(4)
+    void replacedRedisPrimaryAcknowledgesNoWaitingWrite() throws Exception {
+        TestCluster cluster = redis();
+        DatabaseServer old = cluster.awaitPrimary(TIMEOUT);
+        try (Socket client = logIn(cluster, old)) {
+            freezeHost(cluster, old);
+            send(client, "SET late 1");
+            awaitReplaced(cluster, old);
+            // The worst order: the server executes the write before its agent runs.
+            old.thaw();
+            Polling.await("the write is executed", TIMEOUT).until(() -> {
+                try (Jedis local = ((RedisServer) old).connect(TestAccount.ROOT)) {
+                    return local.exists("late");
+                }
+            });
+            cluster.agent(old.name()).thaw();
+            assertThatThrownBy(() -> reply(client)).isInstanceOf(SocketException.class);
+        }
+    }
+
+    @Test
+    @Order(5)
+    void hungRedisPrimaryIsKilledWithAuditedReasonAndCrashIsNotDelayed() throws Exception {
+        TestCluster cluster = redis();
+        DatabaseServer hung = cluster.awaitPrimary(TIMEOUT);
+        hung.freeze();
+        assertThat(awaitReplaced(cluster, hung).problems())
+                .noneMatch(problem -> problem.code() == ProblemCode.FAILOVER_COOLDOWN);
+        Polling.await("the kill is in the audit log", TIMEOUT)
+                .until(() -> cluster.api().events().stream()
+                        .anyMatch(event -> event.kind().equals("server-killed")
+                                && event.message().contains(hung.name() + " was killed: it could not be fenced")));
+
+        cluster.recover(TIMEOUT);
+        DatabaseServer crashed = cluster.awaitPrimary(TIMEOUT);
+        crashed.kill9();
+        awaitReplaced(cluster, crashed);
+    }
+
+    /** The pause causes no switch and no kill, and loses no write. */
+    private void verifyHarmless(TestCluster cluster, Pause pause) throws Exception {
+        DatabaseServer primary = cluster.awaitPrimary(TIMEOUT);
+        long epoch = epoch(cluster);
+        WriteWorkload load = WriteWorkload.start(
+                cluster.servers().anyMemberTarget(),
+                WriteWorkload.Config.of(4, 50)
+                        .withFirstId(nextId)
+                        .withHost(cluster.topology().clientHost())
+                        .withClient(cluster.servers().dataClient()));
+        try (load) {
+            load.awaitAcknowledged(20, TIMEOUT);
+            pause.run(primary);
+            load.awaitAcknowledgedBy(primary.address(), TIMEOUT);
+            // Long enough for a decision that the pause has provoked.
+            load.awaitAcknowledged(load.history().acks().size() + 100, TIMEOUT);
+        }
+        nextId = load.nextId();
+        assertThat(primary.isAlive()).isTrue();
+        assertThat(epoch(cluster)).isEqualTo(epoch);
+        assertThat(cluster.topology().clientHost().call(() -> load.findLostWrites(primary)))
+                .isEmpty();
+    }
+
+    private static long epoch(TestCluster cluster) {
+        return Objects.requireNonNull(cluster.api().group(TestCluster.GROUP)).epoch();
+    }
+
+    private static GroupView awaitReplaced(TestCluster cluster, DatabaseServer old) {
+        return cluster.api()
+                .await(
+                        TestCluster.GROUP,
+                        "has failed over",
+                        TIMEOUT,
+                        group -> group.phase().equals("steady")
+                                && !group.primary().equals(old.name()));
+    }
+
+    private static void freezeHost(TestCluster cluster, DatabaseServer server) {
+        cluster.agent(server.name()).freeze();
+        server.freeze();
+    }
+
+    private static void thawHost(TestCluster cluster, DatabaseServer server) {
+        server.thaw();
+        cluster.agent(server.name()).thaw();
+    }
+
+    /** Connects from another host. */
+    private static Socket logIn(TestCluster cluster, DatabaseServer server) throws Exception {
+        Socket socket = cluster.topology()
+                .clientHost()
+                .call(() -> new Socket(server.address().host(), server.address().port()));
+        socket.setSoTimeout((int) TIMEOUT.toMillis());
+        assertThat(reply(send(socket, "AUTH " + TestAccount.ROOT.user() + " " + TestAccount.ROOT.password())))
+                .isEqualTo("+OK");
+        return socket;
+    }
+
+    private static Socket send(Socket socket, String command) throws IOException {
+        socket.getOutputStream().write((command + "\r\n").getBytes(StandardCharsets.UTF_8));
+        return socket;
+    }
+
+    private static String reply(Socket socket) throws IOException {
+        return new BufferedReader(new InputStreamReader(socket.getInputStream(), StandardCharsets.UTF_8)).readLine();
+    }
+}
