@@ -901,7 +901,7 @@ public final class MariadbEngine extends SqlEngine {
                                     + SqlLiterals.quote(parse(target).newest().toString()) + ", "
                                     + formatSeconds(Math.min(WAIT_STEP_MILLIS, remainingMillis) * 1_000_000)
                                     + ");" + POSITIONS_SQL,
-                            deadline + WAIT_STEP_MILLIS * 1_000_000)
+                            Math.max(deadline, waitDeadline + WAIT_STEP_MILLIS * 1_000_000))
                     .get(1);
         }
     }
@@ -1222,11 +1222,11 @@ public final class MariadbEngine extends SqlEngine {
             throws EngineException {
         boolean sameSource = request.source().equals(status.source());
         if (sameSource && !hasOptions && status.applierRunning() && !MariadbDelay.isDelayed(commands, deadline)) {
-            long halfTimeoutNanos = (deadline - System.nanoTime()) / 2;
             // Prevent a second attempt from discarding the relay log: no other server may have its transactions.
             stuckAt = "";
             try {
-                repoint(request, status, positions, semiSyncSql, operation, deadline - halfTimeoutNanos);
+                // Its wait for the applier ends halfway to the deadline, which leaves time to start again.
+                repoint(request, status, positions, semiSyncSql, operation, deadline);
             } catch (EngineException e) {
                 if (e.getCause() != null) {
                     throw e;
