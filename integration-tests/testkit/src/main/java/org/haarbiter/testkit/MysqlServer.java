@@ -197,7 +197,7 @@ public final class MysqlServer extends ChildSqlServer {
                 + source.address().host() + "', SOURCE_PORT="
                 + source.address().port() + ", SOURCE_USER='" + TestAccount.REPLICATION.user() + "', SOURCE_PASSWORD='"
                 + TestAccount.REPLICATION.password()
-                + "', SOURCE_SSL=0, SOURCE_AUTO_POSITION=1, REQUIRE_ROW_FORMAT=1, GTID_ONLY=1, GET_SOURCE_PUBLIC_KEY=1,"
+                + "', SOURCE_SSL=0, SOURCE_AUTO_POSITION=1, GET_SOURCE_PUBLIC_KEY=1,"
                 + " SOURCE_CONNECT_RETRY=1, SOURCE_RETRY_COUNT=100000, SOURCE_HEARTBEAT_PERIOD=0.2");
     }
 

@@ -913,10 +913,11 @@ public final class MysqlEngine extends SqlEngine {
             }
         }
         stopReplication(operation, deadline);
+        // GTID_ONLY would save CPU time, but needs REQUIRE_ROW_FORMAT, with which pt-table-checksum stops the applier.
         commands.run(
                 operation,
                 semiSyncSql + changeSourceSql + settings().replicationTls().newChannelOptions("SOURCE")
-                        + ", SOURCE_AUTO_POSITION=1, REQUIRE_ROW_FORMAT=1, GTID_ONLY=1"
+                        + ", SOURCE_AUTO_POSITION=1"
                         + DEFAULT_CHANNEL + ";" + START_REPLICA + ";" + ALLOW_READS,
                 deadline);
     }

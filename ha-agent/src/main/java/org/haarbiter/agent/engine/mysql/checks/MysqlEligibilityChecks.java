@@ -27,10 +27,10 @@ public final class MysqlEligibilityChecks {
                     + " UNION SELECT FILTER_NAME, FILTER_RULE FROM performance_schema.replication_applier_global_filters"
                     + " WHERE FILTER_RULE<>''";
 
-    private static final String CHANNEL_SQL =
-            "SELECT c.AUTO_POSITION, a.DESIRED_DELAY FROM performance_schema.replication_connection_configuration c"
-                    + " JOIN performance_schema.replication_applier_configuration a USING (CHANNEL_NAME)"
-                    + " WHERE c.CHANNEL_NAME='' AND c.HOST<>''";
+    private static final String CHANNEL_SQL = "SELECT c.AUTO_POSITION, a.DESIRED_DELAY, a.REQUIRE_ROW_FORMAT"
+            + " FROM performance_schema.replication_connection_configuration c"
+            + " JOIN performance_schema.replication_applier_configuration a USING (CHANNEL_NAME)"
+            + " WHERE c.CHANNEL_NAME='' AND c.HOST<>''";
 
     /** The query for the account that has taken a read-only server offline. */
     private static final String OFFLINE_SQL =
@@ -82,7 +82,7 @@ public final class MysqlEligibilityChecks {
                     Problem.warning(
                             ProblemCode.BINLOG_FORMAT_NOT_ROW,
                             "binlog_format is " + format
-                                    + " (must be ROW). Replicas stop at the writes of such a primary.",
+                                    + " (must be ROW). The data on the replicas of such a primary can diverge.",
                             primary
                                     ? "Run SET GLOBAL binlog_format=ROW, then reconnect the clients."
                                     : "Run: STOP REPLICA SQL_THREAD; SET GLOBAL binlog_format=ROW; START REPLICA"));
@@ -176,6 +176,13 @@ public final class MysqlEligibilityChecks {
                     ProblemCode.GTID_DISABLED,
                     "SOURCE_AUTO_POSITION is 0 (must be 1), so the replica cannot replicate from a new primary.",
                     "Run: STOP REPLICA; CHANGE REPLICATION SOURCE TO SOURCE_AUTO_POSITION=1; START REPLICA"));
+        }
+        if (channel.text(0, "REQUIRE_ROW_FORMAT").equals("YES")) {
+            found.addProblem(
+                    Problem.info(
+                            ProblemCode.ROW_FORMAT_REQUIRED,
+                            "The channel has REQUIRE_ROW_FORMAT=1, so pt-table-checksum and pt-table-sync would stop its applier.",
+                            "Before you use them, run: STOP REPLICA; CHANGE REPLICATION SOURCE TO GTID_ONLY=0, REQUIRE_ROW_FORMAT=0; START REPLICA"));
         }
     }
 

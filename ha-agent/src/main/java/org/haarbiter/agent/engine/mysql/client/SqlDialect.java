@@ -43,7 +43,7 @@ public enum SqlDialect {
     /** The sentence that rejects a server of this version as too old; null if the version is supported. */
     public @Nullable String versionRejection(String serverVersion) {
         String version = ServerVersion.of(serverVersion) + "." + ServerVersion.patchOf(serverVersion);
-        // MySQL 8.0.27 introduced GTID_ONLY, which every channel of the agent uses.
+        // MySQL 8.0.27 introduced GTID_ONLY, which the agent reads from every channel.
         boolean supported = this == MYSQL
                 ? ServerVersion.isAtLeast(version, 8, 0, 27)
                 : ServerVersion.isAtLeast(version, 10, 11, 0);

@@ -78,13 +78,10 @@ final class ChannelOptions {
     /** The options that a release must change, with their new values. */
     static Map<String, String> toRestore(SqlServerState server, Map<String, String> current, SqlOriginals originals) {
         Map<String, String> desired = originals.section(SqlOriginals.CHANNEL);
-        if (originals.wasPrimary()) {
+        if (originals.wasPrimary()
+                && originals.get(SqlOriginals.VARIABLE + "gtid_mode").startsWith("OFF")) {
             // The agent created this channel, which must keep working with the restored variables.
-            desired.put("GTID_ONLY", "0");
-            desired.put("REQUIRE_ROW_FORMAT", "0");
-            if (originals.get(SqlOriginals.VARIABLE + "gtid_mode").startsWith("OFF")) {
-                desired.put(AUTO_POSITION, "0");
-            }
+            desired.put(AUTO_POSITION, "0");
         }
         boolean changedByAdoption = originals.has(SqlOriginals.SOURCE_CA) || originals.hasCertificate();
         if (current.getOrDefault("SOURCE_SSL_CA", "").endsWith(ServerCertificateFiles.CA)) {
