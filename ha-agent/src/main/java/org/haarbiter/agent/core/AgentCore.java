@@ -300,6 +300,19 @@ public final class AgentCore {
         return completeness.marker(lastObservation);
     }
 
+    /**
+     * The marker by which this member's next agent recognizes replication that an operator has stopped; empty to leave the stored marker
+     * unchanged.
+     */
+    public String replicationMarker() {
+        return reconciler.externalStops().marker();
+    }
+
+    /** Takes over the previous agent's {@link #replicationMarker}. Call it before the first probe. */
+    public void inheritReplicationMarker(String marker) {
+        reconciler.externalStops().inherit(marker);
+    }
+
     /** Records that the server's errant transactions were exported. The message is for the audit log. */
     public void recordErrantExport(String message) {
         errantTransactions = message;

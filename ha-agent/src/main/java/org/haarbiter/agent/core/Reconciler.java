@@ -6,6 +6,7 @@ import org.haarbiter.agent.engine.EngineCapabilities;
 import org.haarbiter.agent.engine.FollowRequest;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.PromoteRequest;
+import org.haarbiter.agent.engine.ReplicationThreads;
 import org.haarbiter.common.model.DataValidity;
 import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.HostPort;
@@ -35,6 +36,7 @@ final class Reconciler {
     private final AckLease ackLease;
     private final ClientEviction eviction;
     private final RevertedSettings drifts = new RevertedSettings();
+    private final ExternalStopTracker externalStops = new ExternalStopTracker();
 
     private EnforcementState state;
     private @Nullable Step runningStep;
@@ -153,6 +155,10 @@ final class Reconciler {
                 && !replica.sendsAcks();
     }
 
+    ExternalStopTracker externalStops() {
+        return externalStops;
+    }
+
     boolean isFencing() {
         return fencing;
     }
@@ -267,6 +273,7 @@ final class Reconciler {
     void reset() {
         state = state.reset();
         lastFollow = null;
+        externalStops.reset();
         followsWithoutAcks = false;
         unconfirmed = null;
         lastStep = null;
@@ -336,6 +343,9 @@ final class Reconciler {
                 || !heartbeats.isGoalForCurrentProcess()) {
             return null;
         }
+        if (goal.role() == TargetRole.REPLICA && capabilities.protocol().gtidBased()) {
+            externalStops.update(server.instance(), goal.epoch());
+        }
         Step step = desiredStep(server, fullResponseNanos, goal, nowNanos);
         if (step instanceof Step.Seal && awaitsSelection(server, goal, nowNanos)) {
             return null;
@@ -346,13 +356,30 @@ final class Reconciler {
         }
         state = state.beforeStep(step);
         rebuildAttempted |= step instanceof Step.Rebuild && goal.isAutomaticRebuild();
-        if (step instanceof Step.Follow) {
-            completeness.onFollow();
-            followsWithoutAcks = false;
-            movedDuringStep = false;
+        ReplicationThreads stopped = externalStops.stopped(server, fullResponseNanos);
+        ReplicationThreads kept = ReplicationThreads.NONE;
+        if (step instanceof Step.Follow follow) {
+            kept = stopped.intersect(follow.request().keepStopped());
+            onFollowStarted(follow.request(), server, kept);
+        } else {
+            externalStops.reset();
+        }
+        if (kept != stopped) {
+            drifts.recordStopEnded(kept, nowNanos);
         }
         runningStep = step;
         return step;
+    }
+
+    private void onFollowStarted(FollowRequest request, Observation server, ReplicationThreads kept) {
+        boolean sameSource = request.source().equals(server.source());
+        if (!sameSource || !kept.hasReceiver()) {
+            completeness.onFollow();
+        }
+        externalStops.onFollowStarted(
+                kept, !sameSource || request.reconnect() || request.sendsAcks() != server.sendsAcks());
+        followsWithoutAcks = false;
+        movedDuringStep = false;
     }
 
     /** The next step, other than a fence, for a server whose cluster elects the primary and repoints the replicas. */
@@ -416,28 +443,58 @@ final class Reconciler {
             case PRIMARY -> primaryStep(server, fullResponseNanos, goal, (RoleGoal.Primary) goal.target(), nowNanos);
             case DRAINED -> state.fencedEpoch() == goal.epoch() ? null : new Step.Drain(goal.epoch());
             case KILLED -> new Step.Kill(goal.epoch());
-            case REPLICA -> {
-                RoleGoal.Replica replica = (RoleGoal.Replica) goal.target();
-                if ((replica.sendsAcks() || server.sendsAcks())
-                        && capabilities.protocol().gtidBased()
-                        && ackLease.hasExpired(server, heartbeats.acceptedNanos(), nowNanos)) {
-                    yield state.sealedEpoch() == goal.epoch() ? null : new Step.Seal(goal.epoch());
-                }
-                HostPort source = replica.source();
-                boolean reconnect = source.equals(movedSource);
-                Step.Follow follow = new Step.Follow(
-                        goal.epoch(),
-                        new FollowRequest(source, replica.sendsAcks(), reconnect, replica.primaryPosition() != null));
-                boolean converged = !reconnect
-                        && lastFollow instanceof Step.Follow before
-                        && before.request().source().equals(source)
-                        && before.request().sendsAcks() == replica.sendsAcks()
-                        && replicatesFromSource(server, goal)
-                        && server.sendsAcks() == replica.sendsAcks()
-                        && !server.writable();
-                yield converged || isBeingRestarted(server, goal) ? null : follow;
-            }
+            case REPLICA -> replicaStep(server, fullResponseNanos, goal, (RoleGoal.Replica) goal.target(), nowNanos);
         };
+    }
+
+    private @Nullable Step replicaStep(
+            Observation server, long fullResponseNanos, Goal goal, RoleGoal.Replica replica, long nowNanos) {
+        if ((replica.sendsAcks() || server.sendsAcks())
+                && capabilities.protocol().gtidBased()
+                && ackLease.hasExpired(server, heartbeats.acceptedNanos(), nowNanos)) {
+            return state.sealedEpoch() == goal.epoch() ? null : new Step.Seal(goal.epoch());
+        }
+        HostPort source = replica.source();
+        boolean sameSource = source.equals(server.source());
+        boolean sourceHasAll = replica.primaryPosition() != null;
+        ReplicationThreads keep = externalStops.settled().intersect(mayStayStopped(replica, sameSource, nowNanos));
+        ReplicationThreads kept = keep.intersect(externalStops.stopped(server, fullResponseNanos));
+        if (!sameSource && !sourceHasAll) {
+            if (kept != ReplicationThreads.NONE) {
+                // The change of source would discard the relay log.
+                return null;
+            }
+            keep = ReplicationThreads.NONE;
+        }
+        boolean reconnect = source.equals(movedSource);
+        boolean converged = !reconnect
+                && lastFollow instanceof Step.Follow before
+                && before.request().source().equals(source)
+                && before.request().sendsAcks() == replica.sendsAcks()
+                && sameSource
+                && (server.receiving() || kept.hasReceiver())
+                && kept == server.stoppedThreads()
+                && server.sendsAcks() == replica.sendsAcks()
+                && !server.writable();
+        return converged || isBeingRestarted(server, goal)
+                ? null
+                : new Step.Follow(
+                        goal.epoch(), new FollowRequest(source, replica.sendsAcks(), reconnect, sourceHasAll, keep));
+    }
+
+    /**
+     * The threads that the group can do without. A sync replica acknowledges with its receiver alone, which leaves a backup's data unchanged.
+     * Any other must apply too, or it would not join the sync set.
+     */
+    private ReplicationThreads mayStayStopped(RoleGoal.Replica replica, boolean sameSource, long nowNanos) {
+        if (!replica.sendsAcks()) {
+            return replica.acksNeeded() ? ReplicationThreads.NONE : ReplicationThreads.BOTH;
+        }
+        // Without a leader, no other replica can take its place. A new primary's first commits need it at once.
+        boolean withoutLeader = nowNanos - heartbeats.acceptedNanos() >= AgentTimeouts.nanos(timeouts.leaseMillis());
+        return replica.acksNeeded() || withoutLeader || !sameSource
+                ? ReplicationThreads.APPLIER
+                : ReplicationThreads.BOTH;
     }
 
     /**
@@ -608,6 +665,8 @@ final class Reconciler {
         failure = commandFailure(problem);
         if (problem == null) {
             onStepSucceeded(step, exited, nowNanos);
+        } else if (step instanceof Step.Follow) {
+            externalStops.onFollowInterrupted();
         }
     }
 
@@ -632,6 +691,7 @@ final class Reconciler {
             case SET_REQUIRED_ACKS -> acks.recordRequiredAcks(((Step.SetRequiredAcks) step).requiredAcks(), nowNanos);
             case FOLLOW -> {
                 lastFollow = step;
+                externalStops.onFollowSucceeded(nowNanos);
                 followsWithoutAcks = !((Step.Follow) step).request().sendsAcks();
                 movedSource = movedDuringStep ? movedSource : null;
             }

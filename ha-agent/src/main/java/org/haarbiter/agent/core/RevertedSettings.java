@@ -3,6 +3,7 @@ package org.haarbiter.agent.core;
 import java.util.List;
 import java.util.TreeMap;
 import org.haarbiter.agent.engine.Observation;
+import org.haarbiter.agent.engine.ReplicationThreads;
 import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
@@ -54,6 +55,21 @@ final class RevertedSettings {
                 "read-only",
                 "This primary was made read-only outside the arbiter. The agent enables writes again.",
                 startNanos);
+    }
+
+    /**
+     * Records that a step overrides an external stop of replication.
+     *
+     * @param kept the threads that stay stopped
+     */
+    void recordStopEnded(ReplicationThreads kept, long nowNanos) {
+        Problem problem = Problem.info(
+                ProblemCode.SERVER_CHANGED_EXTERNALLY,
+                "Replication was stopped outside the arbiter. The agent starts "
+                        + (kept.hasApplier() ? "the receiver thread" : "it")
+                        + " again, because the group needs this replica.",
+                "Repeat any backup that relied on the stop.");
+        drifts.put("replication-stopped", new Drift(problem, nowNanos));
     }
 
     /** The changes of the last ten minutes. */

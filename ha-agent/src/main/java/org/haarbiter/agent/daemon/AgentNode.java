@@ -86,7 +86,8 @@ public final class AgentNode implements AutoCloseable {
     private final WatchdogReporter watchdog;
     private final int heartbeatIntervalMillis;
     private final LeaseHandoverFile leaseHandover;
-    private final CompletenessFile completenessFile;
+    private final MarkerFile completenessFile;
+    private final MarkerFile replicationFile;
     private final KillFile killFile;
     private final AgentLoop loop;
     private final @Nullable VirtualIpHolder virtualIps;
@@ -192,7 +193,8 @@ public final class AgentNode implements AutoCloseable {
         }
         this.preparation = new PreparationRunner(engine::preparer, this::onSourceMoved, stateDirectory, Ticker.SYSTEM);
         this.leaseHandover = new LeaseHandoverFile(stateDirectory);
-        this.completenessFile = new CompletenessFile(stateDirectory);
+        this.completenessFile = new MarkerFile(stateDirectory, "data-complete");
+        this.replicationFile = new MarkerFile(stateDirectory, "replication-started");
         this.killFile = new KillFile(stateDirectory);
         killFile.load();
         engine.onKill(reason -> killFile.record(System.currentTimeMillis(), reason));
@@ -225,6 +227,7 @@ public final class AgentNode implements AutoCloseable {
                 handedOverNanos == Long.MIN_VALUE ? handedOverNanos : now + handedOverNanos,
                 completenessFile.read(),
                 now);
+        core.inheritReplicationMarker(replicationFile.read());
         core.inheritFenceGrace(handover.fenceGraceNanos());
         LinkLoop linkLoop = masters.linkLoop();
         PeerListener listener = new PeerListener();
@@ -366,6 +369,7 @@ public final class AgentNode implements AutoCloseable {
             sourceName.watch(goal);
         }
         completenessFile.update(core.completenessMarker(), epochWriter);
+        replicationFile.update(core.replicationMarker(), epochWriter);
         MemberReport report = heartbeat.report();
         updateStartHook(report, goal);
         updatePasswordKeeper(report, goal);

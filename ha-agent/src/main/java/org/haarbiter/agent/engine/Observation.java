@@ -33,6 +33,7 @@ import org.jspecify.annotations.Nullable;
  *     start, although its engine could keep them
  * @param ageNanos how long before this probe the request was sent, possibly by an earlier probe. {@link #NO_RESPONSE}
  *     if there was no response, in which case only the state is new
+ * @param stoppedThreads the replication threads that are stopped without an error; none if the server has no source
  */
 public record Observation(
         ServerStatus server,
@@ -46,7 +47,8 @@ public record Observation(
         CheckResults checks,
         boolean fullResponse,
         boolean dropsUnappliedOnRestart,
-        long ageNanos)
+        long ageNanos,
+        ReplicationThreads stoppedThreads)
         implements ServerFacts {
 
     /** The {@link #ageNanos} of a probe that received no response. */
@@ -60,6 +62,36 @@ public record Observation(
 
     public Observation {
         problems = List.copyOf(problems);
+    }
+
+    /** An observation without stopped replication threads. */
+    public Observation(
+            ServerStatus server,
+            ReplicationStatus replication,
+            AckStatus ackStatus,
+            boolean sendsAcks,
+            List<Problem> problems,
+            ObservedData data,
+            int priority,
+            @Nullable ClusterNode node,
+            CheckResults checks,
+            boolean fullResponse,
+            boolean dropsUnappliedOnRestart,
+            long ageNanos) {
+        this(
+                server,
+                replication,
+                ackStatus,
+                sendsAcks,
+                problems,
+                data,
+                priority,
+                node,
+                checks,
+                fullResponse,
+                dropsUnappliedOnRestart,
+                ageNanos,
+                ReplicationThreads.NONE);
     }
 
     /** An observation of a server that is not being rebuilt and has the default priority. */
@@ -162,7 +194,8 @@ public record Observation(
                 checks,
                 full,
                 dropsUnappliedOnRestart,
-                newAgeNanos);
+                newAgeNanos,
+                stoppedThreads);
     }
 
     /** Returns a copy with the given check results. */
@@ -188,7 +221,8 @@ public record Observation(
                 newChecks,
                 fullResponse,
                 dropsUnappliedOnRestart,
-                ageNanos);
+                ageNanos,
+                stoppedThreads);
     }
 
     /**
@@ -212,7 +246,8 @@ public record Observation(
                 checks,
                 fullResponse,
                 dropsUnappliedOnRestart,
-                ageNanos);
+                ageNanos,
+                stoppedThreads);
     }
 
     /** The observation of a server that is too old to be managed. The reason, one sentence, is its only problem. */

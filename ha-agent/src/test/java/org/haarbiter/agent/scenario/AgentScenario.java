@@ -13,6 +13,7 @@ import org.haarbiter.agent.core.MemberIdentity;
 import org.haarbiter.agent.core.Step;
 import org.haarbiter.agent.daemon.HealthChecks;
 import org.haarbiter.agent.engine.EngineCapabilities;
+import org.haarbiter.agent.engine.ReplicationThreads;
 import org.haarbiter.common.model.DataValidity;
 import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.Goal;
@@ -262,6 +263,7 @@ final class AgentScenario {
                 leaseEnd,
                 completeInstance,
                 nowNanos);
+        started.inheritReplicationMarker(core == null ? "" : core.replicationMarker());
         core = started;
         return started;
     }
@@ -323,6 +325,7 @@ final class AgentScenario {
         long lease = role == TargetRole.PRIMARY || role.isElection() ? 3_000 : 0;
         int requiredAcks = 0;
         boolean sendsAcks = false;
+        boolean acksNeeded = false;
         String position = null;
         String barrier = null;
         String replicated = "";
@@ -346,6 +349,7 @@ final class AgentScenario {
                 case "lease" -> lease = line.millis(parts[1], "the lease");
                 case "required-acks" -> requiredAcks = line.number(parts[1], "a count");
                 case "sends-acks" -> sendsAcks = line.yesOrNo(parts[1], parts[0]);
+                case "acks-needed" -> acksNeeded = line.yesOrNo(parts[1], parts[0]);
                 case "position" -> position = parts[1].equals("empty") ? "" : parts[1];
                 case "barrier" -> barrier = parts[1];
                 case "replicated" -> replicated = parts[1];
@@ -363,7 +367,7 @@ final class AgentScenario {
                 default ->
                     throw line.error(
                             "unknown setting '" + parts[0] + "' (known: term, epoch, source, up-to, lease,"
-                                    + " required-acks, drift-pending, sends-acks, position, barrier, replicated, writer-id, peers, peer-lease, released, restart, mib-per-second, to, session)");
+                                    + " required-acks, drift-pending, sends-acks, acks-needed, position, barrier, replicated, writer-id, peers, peer-lease, released, restart, mib-per-second, to, session)");
             }
         }
         if (role == TargetRole.REPLICA && source == null) {
@@ -387,7 +391,8 @@ final class AgentScenario {
                         targetPosition,
                         position,
                         barrier == null ? position : barrier.equals("none") ? null : barrier,
-                        peerList(peers, peerLease));
+                        peerList(peers, peerLease),
+                        acksNeeded);
             case SEALED -> new RoleGoal.Sealed(targetPosition);
             case FENCED -> new RoleGoal.Fenced(position, false);
             case DRAINED -> new RoleGoal.Drained();
@@ -525,7 +530,7 @@ final class AgentScenario {
                 + inProgress.stream().map(s -> ScenarioFile.kind(s.getClass())).toList() + ")");
     }
 
-    private static String describe(Step step) {
+    private String describe(Step step) {
         String text = ScenarioFile.kind(step.getClass()) + " at epoch " + step.epoch();
         if (step instanceof Step.Fence fence) {
             return text + " (" + fence.reason() + ")";
@@ -538,7 +543,12 @@ final class AgentScenario {
                     + ", required acks " + promote.request().requiredAcks();
         }
         if (step instanceof Step.Follow follow) {
+            ReplicationThreads kept =
+                    follow.request().keepStopped().intersect(server.current().stoppedThreads());
             return text + " " + follow.request().source().host()
+                    + (kept == ReplicationThreads.NONE
+                            ? ""
+                            : ", keeps " + kept.name().toLowerCase(Locale.ROOT) + " stopped")
                     + (follow.request().sendsAcks() ? ", sends acks" : "")
                     + (follow.request().reconnect() ? ", reconnects" : "");
         }

@@ -4,6 +4,7 @@ import java.util.List;
 import java.util.TreeMap;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.ObservedData;
+import org.haarbiter.agent.engine.ReplicationThreads;
 import org.haarbiter.common.model.AckStatus;
 import org.haarbiter.common.model.CheckResults;
 import org.haarbiter.common.model.ClusterNode;
@@ -20,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 final class ScenarioServer {
     private static final String SETTINGS =
             "state, detail, responds, full-response, connected, instance, accepts-reads, writable, source,"
-                    + " receiving, applying, received, applied, rebuilding, sync-replicas, sends-acks, elected-term, lag,"
+                    + " receiving, applying, stopped, received, applied, rebuilding, sync-replicas, sends-acks, elected-term, lag,"
                     + " max-loss, drops-unapplied, required-acks, commit-wait, started-ago, response-age";
 
     private ServerState state = ServerState.RUNNING;
@@ -34,6 +35,7 @@ final class ScenarioServer {
     private int lostMillis = -1;
     private boolean dropsUnappliedOnRestart;
     private boolean applying = true;
+    private ReplicationThreads stopped = ReplicationThreads.NONE;
     private String received = "0-1-100";
     private String applied = "";
     private int syncReplicas;
@@ -74,6 +76,11 @@ final class ScenarioServer {
             }
             case "receiving" -> receiving = line.yesOrNo(value, setting);
             case "applying" -> applying = line.yesOrNo(value, setting);
+            case "stopped" -> {
+                stopped = line.oneOf(ReplicationThreads.class, value, setting);
+                receiving = !stopped.hasReceiver();
+                applying = !stopped.hasApplier();
+            }
             case "received" -> received = value;
             case "applied" -> applied = value;
             case "rebuilding" -> rebuilding = line.yesOrNo(value, setting);
@@ -133,6 +140,7 @@ final class ScenarioServer {
                 CheckResults.NONE.withRejectsReads(rejectsReads),
                 fullResponse && (state == ServerState.RUNNING || state == ServerState.REJECTING),
                 dropsUnappliedOnRestart,
-                0);
+                0,
+                stopped);
     }
 }

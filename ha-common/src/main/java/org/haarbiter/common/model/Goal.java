@@ -115,7 +115,8 @@ public record Goal(
                         replica.position(),
                         position,
                         replica.barrier(),
-                        replica.peers()))
+                        replica.peers(),
+                        replica.acksNeeded()))
                 : this;
     }
 

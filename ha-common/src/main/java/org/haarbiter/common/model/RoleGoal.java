@@ -80,6 +80,7 @@ public sealed interface RoleGoal {
      * @param barrier a position with everything that the member may have acknowledged before it restarted or lost data. It is complete
      *     again once it has this position. Null if it has reported neither, or the primary has not been probed since
      * @param peers the primary's agent, if its host is to be probed
+     * @param acksNeeded true if commits are blocked without this replica, so that it must replicate even if an operator has stopped it
      */
     record Replica(
             HostPort source,
@@ -87,8 +88,20 @@ public sealed interface RoleGoal {
             String position,
             @Nullable String primaryPosition,
             @Nullable String barrier,
-            PeerList peers)
+            PeerList peers,
+            boolean acksNeeded)
             implements RoleGoal {
+        /** The goal of a replica for which no commit waits. */
+        public Replica(
+                HostPort source,
+                boolean sendsAcks,
+                String position,
+                @Nullable String primaryPosition,
+                @Nullable String barrier,
+                PeerList peers) {
+            this(source, sendsAcks, position, primaryPosition, barrier, peers, false);
+        }
+
         @Override
         public TargetRole role() {
             return TargetRole.REPLICA;
@@ -96,7 +109,7 @@ public sealed interface RoleGoal {
 
         /** A copy with this awaited position. */
         public Replica withPosition(String awaited) {
-            return new Replica(source, sendsAcks, awaited, primaryPosition, barrier, peers);
+            return new Replica(source, sendsAcks, awaited, primaryPosition, barrier, peers, acksNeeded);
         }
     }
 

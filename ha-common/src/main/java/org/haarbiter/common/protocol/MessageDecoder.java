@@ -631,7 +631,8 @@ public final class MessageDecoder {
                         ? goalPosition("replica.primary_position", message.getPrimaryPosition())
                         : null,
                 message.hasBarrier() ? goalPosition("replica.barrier", message.getBarrier()) : null,
-                peers(message.getPeers()));
+                peers(message.getPeers()),
+                message.getAcksNeeded());
     }
 
     private static RoleGoal fenced(GoalMessage.FencedMessage message) throws WireException {

@@ -498,6 +498,7 @@ public final class MessageEncoder {
         GoalMessage.ReplicaMessage.Builder message = GoalMessage.ReplicaMessage.newBuilder()
                 .setSource(encode(replica.source()))
                 .setSendsAcks(replica.sendsAcks())
+                .setAcksNeeded(replica.acksNeeded())
                 .setPosition(replica.position())
                 .setPeers(encode(replica.peers()));
         String barrier = replica.barrier();

@@ -201,7 +201,8 @@ public final class RandomMessages {
                         position(kind),
                         orNull(position(kind)),
                         orNull(position(kind)),
-                        peers);
+                        peers,
+                        random.nextBoolean());
             case SEALED -> new RoleGoal.Sealed(position(kind));
             case FENCED -> new RoleGoal.Fenced(orNull(position(kind)), random.nextBoolean());
             case DRAINED -> new RoleGoal.Drained();

@@ -452,7 +452,10 @@ final class MemberProblemFinder {
                     "The replica receives nothing from " + primary + ".",
                     diskFull
                             ? DISK_FULL_REMEDY
-                            : "Check its replication status for network, account or purged-log errors."));
+                            : "Check its replication status for network, account or purged-log errors."
+                                    + (adoptedGroup.protocol().gtidBased()
+                                            ? " If there is none and no backup is running, run: START REPLICA"
+                                            : "")));
         }
         if (hasLastingGap(adoptedGroup, lastReport)) {
             found.add(gapProblem(
@@ -467,7 +470,7 @@ final class MemberProblemFinder {
                     diskFull
                             ? DISK_FULL_REMEDY
                             : adoptedGroup.protocol().gtidBased()
-                                    ? "Check its replication status for an error. If there is none, run: START REPLICA SQL_THREAD"
+                                    ? "Check its replication status for an error. If there is none and no backup is running, run: START REPLICA SQL_THREAD"
                                     : "Check its replication status for the error."));
         } else if (report.lagMillis() >= HIGH_LAG_MILLIS) {
             found.add(Problem.warning(

@@ -1210,6 +1210,7 @@ final class MasterScenario {
         return goal.role().name().toLowerCase(Locale.ROOT) + " at epoch " + goal.epoch() + " of term " + goal.term()
                 + (goal.source() == null ? "" : ", source " + goal.source().host())
                 + (goal.target() instanceof RoleGoal.Replica replica && replica.sendsAcks() ? ", sends acks" : "")
+                + (goal.target() instanceof RoleGoal.Replica stopped && stopped.acksNeeded() ? ", acks needed" : "")
                 + (goal.target() instanceof RoleGoal.Rebuild rebuild && rebuild.automatic()
                         ? ", " + rebuild.maxMibPerSecond() + " MiB/s"
                         : "")

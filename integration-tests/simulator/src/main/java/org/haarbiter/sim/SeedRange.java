@@ -19,7 +19,10 @@ enum SeedRange {
     /** {@link ShardSimulation} without leases. */
     REDIS_CLUSTER(1_100_000_001),
     /** {@link StreamSimulation}. */
-    ELASTICSEARCH(1_200_000_001);
+    ELASTICSEARCH(1_200_000_001),
+
+    /** As {@link #UNATTENDED}, for lossless SQL groups with {@link StoppedReplicaFaults}. */
+    STOPPED_REPLICAS(1_700_000_001);
 
     final int firstSeed;
 

@@ -97,6 +97,9 @@ final class SimAgent extends SimAgentProcess {
 
     private String completeInstance = "";
 
+    /** Stored without the delay of a real agent. A crash within that delay can leave a sealed replica stopped until commits need it. */
+    private String replicationMarker = "";
+
     /** The server process that the adoption marker names; set only once the state directory is lost. */
     private String markedInstance = "";
 
@@ -170,6 +173,7 @@ final class SimAgent extends SimAgentProcess {
                 completeInstance,
                 clock());
         newCore.inheritFenceGrace(fenceGraceNanos);
+        newCore.inheritReplicationMarker(replicationMarker);
         leaseExpiry = Long.MIN_VALUE;
         core = newCore;
         int incarnation = incarnation();
@@ -189,6 +193,7 @@ final class SimAgent extends SimAgentProcess {
         storedStamp = EpochStamp.NONE;
         leaseExpiry = Long.MIN_VALUE;
         completeInstance = "";
+        replicationMarker = "";
     }
 
     /** True if the watchdog has its short timeout. */
@@ -229,6 +234,9 @@ final class SimAgent extends SimAgentProcess {
     }
 
     void stop(String reason) {
+        if (isUp() && core != null && !core.replicationMarker().isEmpty()) {
+            replicationMarker = core.replicationMarker();
+        }
         world.eventQueue.log("agent of " + server.name + " exited: " + reason);
         markExited();
         core = null;
@@ -657,10 +665,7 @@ final class SimAgent extends SimAgentProcess {
             // Simulated clients keep no connections.
             running.sendStatement(() -> running.finish(null));
         } else if (step instanceof Step.Follow follow) {
-            running.sendStatement(() -> makeReadOnly(
-                    running,
-                    () -> server.follow(
-                            follow.request().source(), follow.request().sendsAcks(), running::finish)));
+            running.sendStatement(() -> makeReadOnly(running, () -> server.follow(follow.request(), running::finish)));
         } else if (step instanceof Step.ReleaseCommits release) {
             running.sendStatement(() -> server.releaseCommits(release.replicated(), running::finish));
         } else if (step instanceof Step.Rebuild rebuild) {

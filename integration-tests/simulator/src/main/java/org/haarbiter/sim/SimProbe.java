@@ -264,7 +264,8 @@ final class SimProbe implements ServerProbe<WatchedProcess> {
                 first.checks(),
                 complete,
                 first.dropsUnappliedOnRestart(),
-                0);
+                0,
+                second.stoppedThreads());
     }
 
     private static Observation inState(Observation observation, ServerState state) {

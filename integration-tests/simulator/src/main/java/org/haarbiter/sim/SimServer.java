@@ -14,8 +14,10 @@ import java.util.TreeMap;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
+import org.haarbiter.agent.engine.FollowRequest;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.ObservedData;
+import org.haarbiter.agent.engine.ReplicationThreads;
 import org.haarbiter.common.model.AckStatus;
 import org.haarbiter.common.model.CheckResults;
 import org.haarbiter.common.model.ConfigSnapshot;
@@ -235,6 +237,9 @@ final class SimServer extends SimProcess {
     /** True if the applier has stopped with an error: the server still receives, but applies nothing more. */
     boolean brokenApplier;
 
+    /** The threads that an operator has stopped, and that neither the agent nor a restart has started since. */
+    ReplicationThreads stoppedByOperator = ReplicationThreads.NONE;
+
     /**
      * The errant transactions: those written on this server while it was a replica. None was acknowledged to a client
      * of the group.
@@ -398,6 +403,7 @@ final class SimServer extends SimProcess {
         requiredAcks = 0;
         semiSync = false;
         receiverEnabled = false;
+        stoppedByOperator = ReplicationThreads.NONE;
         offline = isMysql();
         lastRunning = null;
         recover();
@@ -919,15 +925,49 @@ final class SimServer extends SimProcess {
         }
     }
 
+    private boolean canApply() {
+        return !brokenApplier && !stoppedByOperator.hasApplier();
+    }
+
+    /** An operator runs STOP REPLICA for these threads. */
+    void stopReplication(ReplicationThreads threads) {
+        group.world.eventQueue.log("an operator stops " + threads + " on " + name);
+        stoppedByOperator = threads;
+        if (threads.hasReceiver()) {
+            receiverEnabled = false;
+            disconnectReceiver();
+        }
+    }
+
+    /** An operator starts the threads that are still stopped. */
+    void startReplication() {
+        receiverEnabled |= stoppedByOperator.hasReceiver();
+        keepStopped(ReplicationThreads.NONE);
+    }
+
+    private void keepStopped(ReplicationThreads threads) {
+        boolean applierWasStopped = stoppedByOperator.hasApplier();
+        stoppedByOperator = stoppedByOperator.intersect(threads);
+        if (applierWasStopped) {
+            applyLater();
+        }
+    }
+
+    private ReplicationThreads stoppedThreads() {
+        return source == null || isRedis()
+                ? ReplicationThreads.NONE
+                : ReplicationThreads.of(!receiverEnabled, stoppedByOperator.hasApplier());
+    }
+
     private void applyLater() {
-        if (applying || relayLog.isEmpty() || brokenApplier) {
+        if (applying || relayLog.isEmpty() || !canApply()) {
             return;
         }
         applying = true;
         int incarnation = incarnation();
         eventQueue.schedule(applyLagNanos, () -> {
             applying = false;
-            if (brokenApplier) {
+            if (!canApply()) {
                 return;
             }
             if (incarnation() == incarnation && !isFrozen()) {
@@ -955,7 +995,7 @@ final class SimServer extends SimProcess {
     /** Applies the relay log now, and removes the injected apply lag. */
     void applyNow() {
         applyLagNanos = 1_000_000;
-        if (isUp() && !isFrozen() && !starting && !brokenApplier) {
+        if (isUp() && !isFrozen() && !starting && canApply()) {
             applyRelayLog();
         }
     }
@@ -1238,6 +1278,7 @@ final class SimServer extends SimProcess {
 
     void seal(Callback callback) {
         offline &= isMysql();
+        keepStopped(ReplicationThreads.NONE);
         receiverEnabled = false;
         disconnectReceiver();
         if (isRedis()) {
@@ -1256,6 +1297,7 @@ final class SimServer extends SimProcess {
     }
 
     void awaitApplied(String targetPosition, long deadline, BooleanSupplier alive, Callback callback) {
+        keepStopped(ReplicationThreads.NONE);
         if (group.kind.parse(appliedText()).covers(group.kind.parse(targetPosition))) {
             callback.complete(null);
         } else if (eventQueue.now() > deadline) {
@@ -1332,7 +1374,9 @@ final class SimServer extends SimProcess {
         }
     }
 
-    void follow(HostPort from, boolean sendsAcks, Callback callback) {
+    void follow(FollowRequest request, Callback callback) {
+        ReplicationThreads kept = request.keepStopped().intersect(stoppedThreads());
+        keepStopped(kept);
         replicatedSinceStart = true;
         cancelledUpTo = "";
         writable = false;
@@ -1340,10 +1384,12 @@ final class SimServer extends SimProcess {
         disconnectReceiver();
         offline = false;
         master = false;
-        source = from;
-        semiSync = sendsAcks;
-        receiverEnabled = true;
-        connect();
+        source = request.source();
+        semiSync = request.sendsAcks();
+        receiverEnabled = !kept.hasReceiver();
+        if (receiverEnabled) {
+            connect();
+        }
         callback.complete(null);
     }
 
@@ -1499,7 +1545,7 @@ final class SimServer extends SimProcess {
                 new ReplicationStatus(
                         source,
                         dump != null,
-                        !brokenApplier && (!isRedis() || dump == null || synced),
+                        canApply() && (!isRedis() || dump == null || synced),
                         receivedText(),
                         appliedText(),
                         0,
@@ -1535,7 +1581,8 @@ final class SimServer extends SimProcess {
                         false),
                 true,
                 relayLogRecovery,
-                0);
+                0,
+                stoppedThreads());
         lastRunning = observation;
         return observation;
     }

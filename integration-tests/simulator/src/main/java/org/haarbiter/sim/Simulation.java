@@ -68,7 +68,7 @@ public final class Simulation {
             Set<ExtraFaults> chosen = EnumSet.allOf(ExtraFaults.class);
             chosen.removeIf(faults -> switch (range) {
                 case COMBINED -> !random.percent(faults == BUSY_SERVERS ? 80 : 30);
-                case UNATTENDED -> !UNATTENDED.contains(faults) || !random.percent(40);
+                case UNATTENDED, STOPPED_REPLICAS -> !UNATTENDED.contains(faults) || !random.percent(40);
                 default -> seed % faults.step != faults.firstSeed;
             });
             return chosen;
@@ -112,14 +112,19 @@ public final class Simulation {
         SeededRandom random = new SeededRandom(seed);
         SeedRange range = SeedRange.of(seed);
         return switch (range) {
-            case GENERAL, REBUILDS, COMBINED, UNATTENDED -> runGroups(seed, range, random, fleetSize, keepTrace);
+            case GENERAL, REBUILDS, COMBINED, UNATTENDED, STOPPED_REPLICAS ->
+                runGroups(seed, range, random, fleetSize, keepTrace);
             case SCRIPTED -> {
                 ScriptedFaults.Script script = ScriptedFaults.Script.of(seed);
                 World world = new World(script.config(random), random.split("world"), keepTrace);
                 yield run(seed, world, keepTrace, () -> {
                     FaultInjector faults = new FaultInjector(world, random.split("faults"));
                     new ScriptedFaults(world, faults, random.split("script")).start(script);
-                    runAndRecover(world, faults, ScriptedFaults.END_NANOS, random);
+                    runAndRecover(
+                            world,
+                            faults,
+                            ScriptedFaults.END_NANOS,
+                            () -> surviveLastingFaults(world, random.split("lasting faults")));
                 });
             }
             case LYING_AGENT -> {
@@ -146,12 +151,13 @@ public final class Simulation {
 
     private static Result runGroups(long seed, SeedRange range, SeededRandom random, int fleetSize, boolean keepTrace) {
         Set<ExtraFaults> extras = ExtraFaults.of(seed, range, random.split("extras"));
-        boolean unattended = range == SeedRange.UNATTENDED;
+        boolean stopsReplicas = range == SeedRange.STOPPED_REPLICAS;
+        boolean unattended = range == SeedRange.UNATTENDED || stopsReplicas;
         boolean mysql = random.percent(65);
         SeededRandom engineRandom = random.split("engine");
         boolean rebuilds = range == SeedRange.REBUILDS
                 || (range == SeedRange.COMBINED && random.split("rebuilds").percent(30));
-        boolean redis = engineRandom.percent(12) && !rebuilds;
+        boolean redis = engineRandom.percent(12) && !rebuilds && !stopsReplicas;
         Policy randomPolicy = randomPolicy(random);
         // Only CatchUpFaults enables the catch-up, so that changes to it do not affect the other seeds.
         Policy policy = (redis ? randomAsyncPolicy(engineRandom) : unattended ? Policy.LOSSLESS : randomPolicy)
@@ -183,7 +189,15 @@ public final class Simulation {
                         unattended),
                 random.split("world"),
                 keepTrace);
-        return run(seed, world, keepTrace, () -> runPhases(extras, world, random, fleetSize > 0));
+        return run(seed, world, keepTrace, () -> {
+            Runnable lastPhase = () -> surviveLastingFaults(world, random.split("lasting faults"));
+            if (stopsReplicas) {
+                StoppedReplicaFaults stops = new StoppedReplicaFaults(world, random.split("stopped replicas"));
+                stops.start();
+                lastPhase = stops::abandonBackups;
+            }
+            runPhases(extras, world, random, fleetSize > 0, lastPhase);
+        });
     }
 
     private static Result run(long seed, World world, boolean keepTrace, Runnable phases) {
@@ -253,7 +267,8 @@ public final class Simulation {
                         Survival.AUTO);
     }
 
-    private static void runPhases(Set<ExtraFaults> extras, World world, SeededRandom random, boolean massFailure) {
+    private static void runPhases(
+            Set<ExtraFaults> extras, World world, SeededRandom random, boolean massFailure, Runnable lastPhase) {
         FaultInjector faults = new FaultInjector(world, random.split("faults"));
         long faultsEndNanos = (8 + random.nextInt(8)) * SECOND;
         // An adoption that faults interrupt needs an operator.
@@ -295,11 +310,15 @@ public final class Simulation {
         if (massFailure) {
             faults.injectMassFailure(faultsEndNanos);
         }
-        runAndRecover(world, faults, faultsEndNanos, random);
+        runAndRecover(world, faults, faultsEndNanos, lastPhase);
     }
 
-    /** Runs until the faults end, heals them, and checks that every group recovers. */
-    private static void runAndRecover(World world, FaultInjector faults, long faultsEndNanos, SeededRandom random) {
+    /**
+     * Runs until the faults end, heals them, and checks that every group recovers.
+     *
+     * @param lastPhase follows the recovery in a run without an operator
+     */
+    private static void runAndRecover(World world, FaultInjector faults, long faultsEndNanos, Runnable lastPhase) {
         world.start();
         while (world.eventQueue.step(faultsEndNanos)) {
             // Each event checks the invariants it could break.
@@ -348,7 +367,7 @@ public final class Simulation {
             }
         }
         if (world.config.unattended()) {
-            surviveLastingFaults(world, random.split("lasting faults"));
+            lastPhase.run();
         }
     }
 

@@ -159,6 +159,27 @@ final class MutantCatalog {
                     1,
                     2_000),
             mutant(
+                    SeedRange.STOPPED_REPLICAS,
+                    "a restarted agent undoes an operator's stop",
+                    StoppedReplicaFaults.STOP_UNDONE,
+                    agent("ExternalStopTracker"),
+                    "inherited = previous;",
+                    "inherited = \"\";"),
+            mutant(
+                    SeedRange.STOPPED_REPLICAS,
+                    "a seal counts as an operator's stop",
+                    "liveness",
+                    agent("Reconciler"),
+                    "        } else {\n            externalStops.reset();",
+                    "        } else {"),
+            mutant(
+                    SeedRange.STOPPED_REPLICAS,
+                    "commits wait for a stopped replica for ever",
+                    "liveness",
+                    master("rules/GoalPlanner"),
+                    "return overdueNanos >= 0;",
+                    "return false;"),
+            mutant(
                     SeedRange.REDIS_CLUSTER,
                     "a Redis Cluster node without leases is fenced",
                     ShardSimulation.INTERFERENCE,

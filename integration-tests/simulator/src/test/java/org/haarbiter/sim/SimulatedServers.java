@@ -3,6 +3,7 @@ package org.haarbiter.sim;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.function.BooleanSupplier;
+import org.haarbiter.agent.engine.FollowRequest;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.master.core.observed.QuorumLossPolicy;
@@ -76,7 +77,7 @@ final class SimulatedServers implements AssumptionContract.Servers {
 
     @Override
     public void follow(int replica, boolean sendsAcks) {
-        group.servers.get(replica).follow(primary.address, sendsAcks, SUCCEEDS);
+        group.servers.get(replica).follow(new FollowRequest(primary.address, sendsAcks), SUCCEEDS);
     }
 
     @Override

@@ -19,6 +19,7 @@ import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.ProgressListener;
 import org.haarbiter.agent.engine.PromoteRequest;
 import org.haarbiter.agent.engine.RebuildOptions;
+import org.haarbiter.agent.engine.ReplicationThreads;
 import org.haarbiter.agent.engine.mysql.checks.CheckRunner;
 import org.haarbiter.agent.engine.mysql.checks.EventScheduler;
 import org.haarbiter.agent.engine.mysql.checks.MariadbEligibilityChecks;
@@ -1029,14 +1030,30 @@ public final class MariadbEngine extends SqlEngine {
         removeWaitingCommits(deadline);
         evictor.awaitPendingStatement(operation, deadline);
         ServerProcess server = local.process();
-        if (serverIds.apply(commands, server.instance(), deadline)) {
+        boolean newServerId = serverIds.apply(commands, server.instance(), deadline);
+        if (newServerId) {
             stopReceiver(operation, deadline);
         }
-        recoverRelayLog(server, deadline);
+        if (request.keepStopped() == ReplicationThreads.NONE) {
+            // Otherwise an earlier request has started replication in this process.
+            recoverRelayLog(server, deadline);
+        }
         String readOnlySql = "SET GLOBAL read_only=1;" + POSITIONS_SQL + ";" + observer.fullProbeSql();
         List<QueryResult> results = commands.run(operation + ": disabling writes", readOnlySql, deadline);
         ReplicaStatus status = observer.updateReplication(results, 2);
         boolean stopped = !isReceiving(status) && !status.applierRunning();
+        // A delayed replica's account changes only now, when a start would discard its relay log anyway.
+        boolean replacesAccount = stopped
+                && !results.get(3).isEmpty()
+                && results.get(3).number(0, "SQL_Delay", 0) > 0
+                && settings().replicationAccount().isOutdated(results.get(3).text(0, "Master_User"));
+        ReplicationThreads kept = replacesAccount || newServerId
+                ? ReplicationThreads.NONE
+                : request.keepStopped().intersect(status.stoppedThreads());
+        if (kept.hasReceiver() && request.source().equals(status.source())) {
+            commands.run(operation, semiSyncSql(request, status) + "DO 0", deadline);
+            return;
+        }
         boolean skipped = stopped && skipWritesOfFormerIds(results.get(1), parseProbe(results.get(2)), deadline);
         // After an operator's STOP SLAVE, a plain start would discard the relay log, and the source may fail before it
         // has resent that.
@@ -1060,22 +1077,15 @@ public final class MariadbEngine extends SqlEngine {
             results = commands.run(operation, readOnlySql, deadline);
             status = observer.updateReplication(results, 2);
         }
-        String semiSyncSql = !status.matchesAcks(request.sendsAcks())
-                ? "SET GLOBAL rpl_semi_sync_slave_enabled=" + (request.sendsAcks() ? 1 : 0) + ";"
-                : "";
+        String semiSyncSql = semiSyncSql(request, status);
         try {
             QueryResult channel = results.get(3);
-            // A delayed replica's account changes only now, when a start would discard its relay log anyway.
-            boolean replacesAccount = stopped
-                    && !channel.isEmpty()
-                    && channel.number(0, "SQL_Delay", 0) > 0
-                    && settings().replicationAccount().isOutdated(channel.text(0, "Master_User"));
             if (replacesAccount
                     || (!channel.isEmpty() && channel.text(0, "Using_Gtid").equals("No"))) {
                 if (request.source().equals(status.source()) && status.applierRunning()) {
                     awaitAppliedByFilePosition(operation, deadline);
                 }
-                repoint(request, status, results.get(1), semiSyncSql, operation, deadline);
+                repoint(request, status, kept, results.get(1), semiSyncSql, operation, deadline);
             } else {
                 // A manually configured channel usually reconnects only once a minute.
                 boolean hasOptions = channel.isEmpty()
@@ -1086,7 +1096,7 @@ public final class MariadbEngine extends SqlEngine {
                                                 channel.text(0, "Master_SSL_Verify_Server_Cert")
                                                         .equals("Yes"),
                                                 channel.text(0, "Master_SSL_CA_File")));
-                configureSource(request, status, hasOptions, results.get(1), semiSyncSql, operation, deadline);
+                configureSource(request, status, kept, hasOptions, results.get(1), semiSyncSql, operation, deadline);
             }
         } catch (EngineException e) {
             if (!(e.getCause() instanceof MysqlException cause) || cause.code() != MASTER_INFO_ERROR) {
@@ -1101,6 +1111,7 @@ public final class MariadbEngine extends SqlEngine {
             repoint(
                     request,
                     observer.updateReplication(refreshed, 1),
+                    kept,
                     refreshed.get(0),
                     semiSyncSql,
                     operation,
@@ -1114,6 +1125,23 @@ public final class MariadbEngine extends SqlEngine {
         if (status.semiSync().sourceEnabled()) {
             commands.run(operation, "SET GLOBAL rpl_semi_sync_master_enabled=0", deadline);
         }
+    }
+
+    /** The statement that turns the acks on or off, with a semicolon; empty if they are as requested. */
+    private static String semiSyncSql(FollowRequest request, ReplicaStatus status) {
+        return status.matchesAcks(request.sendsAcks())
+                ? ""
+                : "SET GLOBAL rpl_semi_sync_slave_enabled=" + (request.sendsAcks() ? 1 : 0) + ";";
+    }
+
+    /** The statement that starts the threads other than these. */
+    private static String startSql(ReplicationThreads kept) {
+        return switch (kept) {
+            case NONE -> "START SLAVE";
+            case RECEIVER -> "START SLAVE SQL_THREAD";
+            case APPLIER -> "START SLAVE IO_THREAD";
+            case BOTH -> "DO 0";
+        };
     }
 
     /**
@@ -1214,6 +1242,7 @@ public final class MariadbEngine extends SqlEngine {
     private void configureSource(
             FollowRequest request,
             ReplicaStatus status,
+            ReplicationThreads kept,
             boolean hasOptions,
             QueryResult positions,
             String semiSyncSql,
@@ -1226,7 +1255,7 @@ public final class MariadbEngine extends SqlEngine {
             stuckAt = "";
             try {
                 // Its wait for the applier ends halfway to the deadline, which leaves time to start again.
-                repoint(request, status, positions, semiSyncSql, operation, deadline);
+                repoint(request, status, kept, positions, semiSyncSql, operation, deadline);
             } catch (EngineException e) {
                 if (e.getCause() != null) {
                     throw e;
@@ -1235,11 +1264,13 @@ public final class MariadbEngine extends SqlEngine {
                 LOG.warn("{}: cannot change the channel's options: {}", operation, e.getMessage());
                 commands.run(operation, semiSyncSql + "START SLAVE", deadline);
             }
-        } else if (sameSource && status.keepsApplierStopped(request.sendsAcks())) {
+        } else if (sameSource && kept.hasApplier() && isReceiving(status)) {
             commands.run(operation, semiSyncSql + "DO 0", deadline);
-            if (!reconnectWithoutAcks(request.source(), operation, deadline)) {
+            if ((request.reconnect() || !semiSyncSql.isEmpty())
+                    && !resetReceiver(request, operation, deadline)
+                    && !semiSyncSql.isEmpty()) {
                 stopReceiver(operation, deadline);
-                commands.run(operation, "START SLAVE IO_THREAD", deadline);
+                commands.run(operation, startSql(kept), deadline);
             }
         } else if (sameSource) {
             boolean stopped = status.receiver() == ReplicaStatus.ReceiverState.STOPPED;
@@ -1250,10 +1281,10 @@ public final class MariadbEngine extends SqlEngine {
             if (restart || stopped || !status.applierRunning()) {
                 // Also after error 1236, which the server does not retry: the source has caught up by now, or soon
                 // will.
-                commands.run(operation, semiSyncSql + "START SLAVE", deadline);
+                commands.run(operation, semiSyncSql + startSql(kept), deadline);
             }
         } else {
-            repoint(request, status, positions, semiSyncSql, operation, deadline);
+            repoint(request, status, kept, positions, semiSyncSql, operation, deadline);
         }
     }
 
@@ -1261,14 +1292,14 @@ public final class MariadbEngine extends SqlEngine {
      * Resets the receiver's connection, so that it reconnects and reads the semi-sync setting again. With the applier stopped, a restart of the
      * receiver would discard the relay log, and acknowledged transactions would be missing until they are fetched again.
      *
-     * @return false if the receiver may still send acks
+     * @return false if the receiver may not have the requested setting
      */
-    private boolean reconnectWithoutAcks(HostPort source, String operation, long deadline) throws EngineException {
-        if (local.resetOutgoing(source.port(), local.process()) <= 0) {
+    private boolean resetReceiver(FollowRequest request, String operation, long deadline) throws EngineException {
+        if (local.resetOutgoing(request.source().port(), local.process()) <= 0) {
             return false;
         }
         long halfDeadline = System.nanoTime() + (deadline - System.nanoTime()) / 2;
-        while (observer.queryReplication(operation, deadline).maySendAcks()) {
+        while (!observer.queryReplication(operation, deadline).matchesAcks(request.sendsAcks())) {
             if (System.nanoTime() - halfDeadline >= 0) {
                 return false;
             }
@@ -1310,11 +1341,13 @@ public final class MariadbEngine extends SqlEngine {
      * Repoints the replica to another source.
      *
      * @param initialStatus a recent replication status
+     * @param kept the threads that stay stopped
      * @param positions the result of {@link #POSITIONS_SQL} at the same time
      */
     private void repoint(
             FollowRequest request,
             ReplicaStatus initialStatus,
+            ReplicationThreads kept,
             QueryResult positions,
             String semiSyncSql,
             String operation,
@@ -1353,7 +1386,7 @@ public final class MariadbEngine extends SqlEngine {
                         + local.channelTls().sourceOptions("MASTER")
                         + (newChannel ? settings().replicationTls().newChannelOptions("MASTER") : "")
                         + ", MASTER_CONNECT_RETRY=1, MASTER_HEARTBEAT_PERIOD=0.2, MASTER_USE_GTID=slave_pos"
-                        + (hasLocalWrites ? ", MASTER_DEMOTE_TO_SLAVE=1" : "") + "; START SLAVE",
+                        + (hasLocalWrites ? ", MASTER_DEMOTE_TO_SLAVE=1" : "") + ";" + startSql(kept),
                 deadline);
     }
 }

@@ -15,6 +15,7 @@ import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.ProgressListener;
 import org.haarbiter.agent.engine.PromoteRequest;
 import org.haarbiter.agent.engine.RebuildOptions;
+import org.haarbiter.agent.engine.ReplicationThreads;
 import org.haarbiter.agent.engine.mysql.checks.CheckRunner;
 import org.haarbiter.agent.engine.mysql.checks.EventScheduler;
 import org.haarbiter.agent.engine.mysql.checks.MysqlEligibilityChecks;
@@ -731,7 +732,10 @@ public final class MysqlEngine extends SqlEngine {
         String semiSyncSql = plugins.replicaLoaded() && !status.matchesAcks(request.sendsAcks())
                 ? plugins.translate("SET GLOBAL rpl_semi_sync_replica_enabled=") + (request.sendsAcks() ? 1 : 0) + ";"
                 : "";
-        boolean configured = request.source().equals(status.source()) && hasOptions(operation, deadline);
+        ReplicationThreads kept = request.keepStopped().intersect(status.stoppedThreads());
+        // The options wait for the end of an external stop, because changing them would discard the relay log.
+        boolean configured = request.source().equals(status.source())
+                && (kept != ReplicationThreads.NONE || hasOptions(operation, deadline));
         if ((request.reconnect() && configured)
                 || (status.receiver() == ReplicaStatus.ReceiverState.CONNECTING
                         && !(configured && semiSyncSql.isEmpty()))) {
@@ -747,13 +751,12 @@ public final class MysqlEngine extends SqlEngine {
                     ? request.reconnect()
                                     || status.receiver() == ReplicaStatus.ReceiverState.STOPPED
                                     || !status.applierRunning()
-                            ? START_REPLICA + ";"
+                            ? startSql(kept) + ";"
                             : ""
-                    : semiSyncSql + STOP_RECEIVER + ";"
-                            + (status.keepsApplierStopped(request.sendsAcks()) ? START_RECEIVER : START_REPLICA) + ";";
+                    : semiSyncSql + STOP_RECEIVER + ";" + startSql(kept) + ";";
             commands.run(operation, startSql + ALLOW_READS, deadline);
         } else {
-            repoint(request.source(), status, semiSyncSql, operation, deadline);
+            repoint(request.source(), status, kept, semiSyncSql, operation, deadline);
         }
         if (!semiSyncSql.isEmpty()) {
             scheduleChannelRestart();
@@ -763,6 +766,16 @@ public final class MysqlEngine extends SqlEngine {
             // acknowledged.
             commands.runExpectingStall(operation, plugins.translate(DISABLE_SEMI_SYNC), deadline);
         }
+    }
+
+    /** The statement that starts the threads other than these. */
+    private static String startSql(ReplicationThreads kept) {
+        return switch (kept) {
+            case NONE -> START_REPLICA;
+            case RECEIVER -> START_APPLIER;
+            case APPLIER -> START_RECEIVER;
+            case BOTH -> NO_OP;
+        };
     }
 
     /** True if the channel has its account and TLS options, and retries its source every second. A manually configured channel usually does not. */
@@ -885,7 +898,13 @@ public final class MysqlEngine extends SqlEngine {
         }
     }
 
-    private void repoint(HostPort source, ReplicaStatus status, String semiSyncSql, String operation, long deadline)
+    private void repoint(
+            HostPort source,
+            ReplicaStatus status,
+            ReplicationThreads kept,
+            String semiSyncSql,
+            String operation,
+            long deadline)
             throws EngineException {
         // Set the account too: the agents' connectivity checks have tested the login with the configured one.
         String changeSourceSql = "CHANGE REPLICATION SOURCE TO SOURCE_HOST=" + SqlLiterals.quote(source.host())
@@ -896,11 +915,11 @@ public final class MysqlEngine extends SqlEngine {
                 + local.channelTls().sourceOptions("SOURCE");
         if (status.source() != null) {
             // While the applier runs, the unapplied relay log survives the change.
-            String startApplierSql = status.applierRunning() ? "" : START_APPLIER + ";";
+            String startApplierSql = status.applierRunning() || kept.hasApplier() ? "" : START_APPLIER + ";";
             try {
                 evictor.tryRunEvictingReaders(
                         new ResumableQuery(STOP_RECEIVER + ";" + startApplierSql + semiSyncSql + changeSourceSql
-                                + DEFAULT_CHANNEL + ";" + START_REPLICA + ";" + ALLOW_READS),
+                                + DEFAULT_CHANNEL + ";" + startSql(kept) + ";" + ALLOW_READS),
                         deadline);
                 return;
             } catch (MysqlException e) {
@@ -918,7 +937,7 @@ public final class MysqlEngine extends SqlEngine {
                 operation,
                 semiSyncSql + changeSourceSql + settings().replicationTls().newChannelOptions("SOURCE")
                         + ", SOURCE_AUTO_POSITION=1"
-                        + DEFAULT_CHANNEL + ";" + START_REPLICA + ";" + ALLOW_READS,
+                        + DEFAULT_CHANNEL + ";" + startSql(kept) + ";" + ALLOW_READS,
                 deadline);
     }
 }

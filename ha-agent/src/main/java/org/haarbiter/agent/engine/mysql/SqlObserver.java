@@ -9,6 +9,7 @@ import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.HostUsage;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.ObservedData;
+import org.haarbiter.agent.engine.ReplicationThreads;
 import org.haarbiter.agent.engine.disk.DiskCanary;
 import org.haarbiter.agent.engine.disk.SecondaryDiskMonitor;
 import org.haarbiter.agent.engine.mysql.checks.ConfigChecker;
@@ -370,7 +371,8 @@ final class SqlObserver implements AutoCloseable {
                 SourceErrorTracker.withPurgeBlocker(checks, status),
                 state == ServerState.RUNNING,
                 queries.dropsRelayLogOnRestart(),
-                0);
+                0,
+                status == null ? ReplicationThreads.NONE : status.stoppedThreads());
     }
 
     private @Nullable String checkConnectionLimit(ReplicaStatus status) {

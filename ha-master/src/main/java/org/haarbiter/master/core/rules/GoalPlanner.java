@@ -82,7 +82,7 @@ public final class GoalPlanner {
      */
     public static @Nullable Goal refresh(Goal lastGoal, Group group, ReceivedReport member, ReceivedReport primary) {
         if (lastGoal.target() instanceof RoleGoal.Replica replica) {
-            return member.needsBarrier() || replica.barrier() != null
+            return member.needsBarrier() || replica.barrier() != null || !member.isReplicating()
                     ? null
                     : lastGoal.withPrimaryPosition(knownPosition(group, primary));
         }
@@ -148,7 +148,11 @@ public final class GoalPlanner {
         if (group.protocol().electsPrimary()) {
             if (!group.protocol().usesLeases() || !lastReport.report().member().equals(group.primary())) {
                 return withPositions(
-                        ShardGoalPlanner.goal(group, lastReport, reports, term, settings), group, lastReport, reports);
+                        ShardGoalPlanner.goal(group, lastReport, reports, term, settings),
+                        group,
+                        lastReport,
+                        reports,
+                        settings);
             }
             return group.phase().isSelectingCandidate()
                     ? fencedGoal(term, group, "it is being replaced")
@@ -241,7 +245,7 @@ public final class GoalPlanner {
                 group.epoch(),
                 replica(group, member, lastReport, primary),
                 "replica of " + source(group, member).name());
-        return withPositions(goal, group, lastReport, reports);
+        return withPositions(goal, group, lastReport, reports, settings);
     }
 
     /** The reason in the goal of a server that has never been a replica. {@code ha-agent join} shows it. */
@@ -285,9 +289,9 @@ public final class GoalPlanner {
                 || (member.ackRole() == AckRole.LEAVING && lastReport.needsAcksToRefetch(primary, group));
     }
 
-    /** Adds the writable primary's position and the member's barrier to the goal of a replica. */
+    /** Adds what depends on the writable primary's report to the goal of a replica. */
     private static Goal withPositions(
-            Goal goal, Group group, ReceivedReport member, Map<String, ReceivedReport> reports) {
+            Goal goal, Group group, ReceivedReport member, Map<String, ReceivedReport> reports, RuleSettings settings) {
         ReceivedReport primary = reports.get(group.primary());
         if (!(goal.target() instanceof RoleGoal.Replica replica)
                 || primary == null
@@ -300,7 +304,35 @@ public final class GoalPlanner {
         String position = knownPosition(group, primary);
         String barrier = position == null ? null : barrier(member, primary, goal.term());
         return goal.withTarget(new RoleGoal.Replica(
-                replica.source(), replica.sendsAcks(), replica.position(), position, barrier, replica.peers()));
+                replica.source(),
+                replica.sendsAcks(),
+                replica.position(),
+                position,
+                barrier,
+                replica.peers(),
+                acksNeeded(group, member, primary, settings)));
+    }
+
+    /**
+     * See {@link RoleGoal.Replica#acksNeeded}. An asynchronous replica is asked only once the running ones have had their chance to stand in,
+     * and never if it could not {@linkplain SyncSetPlanner#isSuitable join the sync set}.
+     */
+    private static boolean acksNeeded(
+            Group group, ReceivedReport replica, ReceivedReport primary, RuleSettings settings) {
+        if (!SyncSetPlanner.appliesTo(group)
+                || replica.isReplicating()
+                || replica.report().state() != ServerState.RUNNING) {
+            return false;
+        }
+        Member member = group.member(replica.report().member());
+        long overdueNanos =
+                primary.blockedNanos(primary.arrivedNanos()) - Nanos.ofMillis(settings.heartbeatTimeoutMillis());
+        if (member.ackRole() == AckRole.SYNC) {
+            return overdueNanos >= 0;
+        }
+        return overdueNanos >= settings.waits().standInDelayNanos()
+                && member.electable()
+                && !replica.report().checks().delayed();
     }
 
     /**

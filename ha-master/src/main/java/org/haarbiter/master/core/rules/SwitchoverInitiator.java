@@ -138,6 +138,7 @@ public final class SwitchoverInitiator {
                 ? null
                 : snapshot.reachableReplicas().stream()
                         .filter(replica -> hasSpareAcks && replica.ackRole() == AckRole.SYNC)
+                        .filter(replica -> SyncSetPlanner.isReplicating(snapshot, replica))
                         // Only a replica that will acknowledge the candidate's commits is worth it.
                         .filter(replica ->
                                 !SyncSetPlanner.appliesTo(group) || SyncSetPlanner.isSuitable(snapshot, replica))

@@ -174,8 +174,16 @@ public final class SyncSetPlanner {
                 : pool;
     }
 
+    /** A replica that an operator has stopped stays so in a switchover. A failover starts it. */
     private static boolean leftWithFault(GroupSnapshot snapshot, Member replica) {
-        return replica.ackRole() != AckRole.SYNC && EligibilityCheck.promotionBlocker(snapshot, replica) != null;
+        boolean stopped = snapshot.adopted().phase() instanceof Phase.Draining && !isReplicating(snapshot, replica);
+        return replica.ackRole() != AckRole.SYNC
+                && (stopped || EligibilityCheck.promotionBlocker(snapshot, replica) != null);
+    }
+
+    static boolean isReplicating(GroupSnapshot snapshot, Member replica) {
+        ReceivedReport lastReport = snapshot.reportOf(replica.name());
+        return lastReport != null && lastReport.isReplicating();
     }
 
     /** True if the replica may be connected to the candidate with acks before it learns of the selection. Model rule: {@code KEEP_ATTACHED}. */

@@ -33,6 +33,7 @@ import org.haarbiter.agent.engine.FollowRequest;
 import org.haarbiter.agent.engine.ManagedAccounts;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.PromoteRequest;
+import org.haarbiter.agent.engine.ReplicationThreads;
 import org.haarbiter.agent.engine.mysql.MariadbEngine;
 import org.haarbiter.agent.engine.mysql.MysqlEngine;
 import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
@@ -1226,7 +1227,8 @@ class MariadbEngineIT extends SqlContract {
         List<EngineNode<SqlServer>> joined = startJoinedGroup();
         EngineNode<SqlServer> replica = joined.get(1);
         ManagedAccounts accounts = accountsOf(replica);
-        FollowRequest follow = new FollowRequest(joined.get(0).server.address(), true, true);
+        FollowRequest follow =
+                new FollowRequest(joined.get(0).server.address(), true, true, true, ReplicationThreads.BOTH);
         replica.server.executeAsRoot(
                 "STOP SLAVE",
                 "CHANGE MASTER TO MASTER_DELAY=3600, MASTER_USER='ha_repl_0000000001', MASTER_PASSWORD='first'",

@@ -42,6 +42,7 @@ import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.PromoteRequest;
 import org.haarbiter.agent.engine.RebuildOptions;
 import org.haarbiter.agent.engine.ReplicationAccount;
+import org.haarbiter.agent.engine.ReplicationThreads;
 import org.haarbiter.agent.engine.ServerCommands;
 import org.haarbiter.agent.engine.ServerTimeouts;
 import org.haarbiter.agent.engine.mysql.MariadbEngine;
@@ -376,7 +377,9 @@ abstract class SqlContract extends EngineContract<SqlServer> {
                 || !hasProblem(replica.probe(), ProblemCode.CONNECTION_RESET_UNAVAILABLE);
         Path relayLog = replica.server.dataDir().resolve(replicaStatus(replica.server, "Relay_Log_File"));
         byte[] received = Files.readAllBytes(relayLog);
-        replica.engine.follow(new FollowRequest(primary.server.address(), false), EngineNode.TIMEOUT);
+        replica.engine.follow(
+                new FollowRequest(primary.server.address(), false, false, true, ReplicationThreads.BOTH),
+                EngineNode.TIMEOUT);
         Observation async = replica.await("receiving", Observation::receiving);
         assertThat(async.sendsAcks()).isFalse();
         assertThat(async.applying()).isFalse();

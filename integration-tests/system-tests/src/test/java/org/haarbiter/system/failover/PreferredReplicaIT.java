@@ -58,7 +58,7 @@ class PreferredReplicaIT {
             cluster.api().command(new AdminCommand.SetPolicy(GROUP, patch, "test", "it is the larger host"));
             write(client, primary, 1, 10);
 
-            // The pause delays the failover until the agent is back, which would otherwise restart replication.
+            // The pause delays the failover until the agent is back, which would otherwise repoint Redis.
             cluster.api().command(new AdminCommand.Pause(GROUP, null, 0, "test", "let a replica fall behind"));
             cluster.agent(preferred.name()).freeze();
             stopReceiver(cluster, preferred);

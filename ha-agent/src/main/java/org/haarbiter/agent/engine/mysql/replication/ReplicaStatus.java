@@ -1,5 +1,6 @@
 package org.haarbiter.agent.engine.mysql.replication;
 
+import org.haarbiter.agent.engine.ReplicationThreads;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.position.Position;
 import org.jspecify.annotations.Nullable;
@@ -96,12 +97,12 @@ public record ReplicaStatus(
                 && (receiver == ReceiverState.STOPPED || semiSync.replicaActive() == sendsAcks);
     }
 
-    /**
-     * True if a request turns off the acks of a replica that receives but does not apply. That is how it leaves the sync set, and it must not
-     * start an applier that a backup has stopped.
-     */
-    public boolean keepsApplierStopped(boolean sendsAcks) {
-        return !sendsAcks && maySendAcks() && receiver != ReceiverState.STOPPED && !applierRunning;
+    /** The threads that a statement has stopped, or that were not started. One that has stopped with an error does not count. */
+    public ReplicationThreads stoppedThreads() {
+        return source == null
+                ? ReplicationThreads.NONE
+                : ReplicationThreads.of(
+                        receiver == ReceiverState.STOPPED && receiverErrno == 0, !applierRunning && applierErrno == 0);
     }
 
     /** True if received changes are being applied without error, or if there is no source. */

@@ -9,32 +9,29 @@ import org.haarbiter.agent.engine.disk.StateFile;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Persists which server process is known to have all data it ever acknowledged, so that an agent restarted during a
- * switch does not lose that information. Confined to the loop thread.
- */
-final class CompletenessFile {
-    private static final Logger LOG = LoggerFactory.getLogger(CompletenessFile.class);
+/** Persists what the core knows about a server process, for the next agent. Confined to the loop thread. */
+final class MarkerFile {
+    private static final Logger LOG = LoggerFactory.getLogger(MarkerFile.class);
 
     private final StateFile file;
     private String saved = "";
 
-    CompletenessFile(Path directory) {
-        this.file = new StateFile(directory, "data-complete");
+    MarkerFile(Path directory, String name) {
+        this.file = new StateFile(directory, name);
     }
 
-    /** Reads which server process had complete data; empty if none is known. */
+    /** Reads the marker; empty if there is none. */
     String read() throws IOException {
         try {
             StateFile.Values values = file.read();
             saved = values == null ? "" : values.text("marker");
         } catch (StateFile.DamagedException e) {
-            LOG.warn("{}, so no server process is known to have complete data", e.getMessage());
+            LOG.warn("{}, so it is ignored", e.getMessage());
         }
         return saved;
     }
 
-    /** Writes the value of {@link org.haarbiter.agent.core.AgentCore#completenessMarker} to the file, if the value is new. */
+    /** Writes the marker to the file, unless it is empty or unchanged. */
     void update(String marker, Executor writer) {
         if (marker.isEmpty() || marker.equals(saved)) {
             return;
@@ -52,10 +49,7 @@ final class CompletenessFile {
             // Synced, so that a record of data loss survives a host crash.
             file.write(Map.of("marker", marker));
         } catch (IOException e) {
-            LOG.warn(
-                    "cannot write {}, so the next agent will not know that the server's data is complete: {}",
-                    file,
-                    e.toString());
+            LOG.warn("cannot write {}, so the next agent will find an outdated marker: {}", file, e.toString());
         }
     }
 }
