@@ -24,6 +24,7 @@ import org.haarbiter.agent.engine.mysql.checks.CheckRunner;
 import org.haarbiter.agent.engine.mysql.checks.EventScheduler;
 import org.haarbiter.agent.engine.mysql.checks.MariadbEligibilityChecks;
 import org.haarbiter.agent.engine.mysql.checks.MysqlEligibilityChecks;
+import org.haarbiter.agent.engine.mysql.checks.PrivilegedSessions;
 import org.haarbiter.agent.engine.mysql.client.MariadbOfflineMode;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
@@ -47,6 +48,7 @@ import org.haarbiter.agent.engine.mysql.workarounds.CancelledCommitTracker;
 import org.haarbiter.agent.engine.mysql.workarounds.LocalGtidSkipper;
 import org.haarbiter.agent.engine.mysql.workarounds.MariadbRelayLogRecovery;
 import org.haarbiter.agent.engine.mysql.workarounds.MariadbScheduler;
+import org.haarbiter.agent.engine.mysql.workarounds.PrivilegedWriteGuard;
 import org.haarbiter.agent.engine.mysql.workarounds.ServerIdReplacer;
 import org.haarbiter.agent.engine.mysql.workarounds.TableRebuildKiller;
 import org.haarbiter.agent.process.ServerProcess;
@@ -105,6 +107,8 @@ public final class MariadbEngine extends SqlEngine {
 
     private final CancelledCommitTracker cancelledCommits;
     private final ServerIdReplacer serverIds;
+    private final PrivilegedWriteGuard privilegedWrites;
+    private final PrivilegedSessions privilegedSessions;
 
     /** True if semi-sync was enabled, but not in effect, at the last query of the status. */
     private volatile boolean semiSyncSuspended;
@@ -147,6 +151,8 @@ public final class MariadbEngine extends SqlEngine {
         this.cancelledCommits = new CancelledCommitTracker(settings.rebuild().stateDirectory());
         this.serverIds = new ServerIdReplacer(
                 settings.rebuild().stateDirectory(), settings.agent().user());
+        this.privilegedWrites = new PrivilegedWriteGuard(commands, settings);
+        this.privilegedSessions = new PrivilegedSessions(settings);
         this.scheduler = new MariadbScheduler(runningEvents);
         TlsSettings tlsSettings = settings.rebuild().tls();
         this.tls = tlsSettings == null ? null : TlsContext.load(tlsSettings);
@@ -368,6 +374,7 @@ public final class MariadbEngine extends SqlEngine {
     public void checkDynamicSettings(CheckRunner checks) throws MysqlException {
         MariadbEligibilityChecks.checkDynamicSettings(checks, observer.hasSource());
         EventScheduler.check(checks, runningEvents);
+        checks.runAdvisory("privileged sessions", privilegedSessions::check);
         if (controlsScheduler) {
             checks.runAdvisory(
                     "event scheduler",
@@ -603,6 +610,16 @@ public final class MariadbEngine extends SqlEngine {
     @Override
     @Nullable
     Observation drainWrites(ServerProcess server, long deadline) throws EngineException {
+        int privileged = privilegedWrites.countActive(deadline);
+        Observation drained = drainWithScheduler(server, deadline);
+        if (privileged == 0) {
+            return drained;
+        }
+        privilegedWrites.block(server.instance(), privileged, deadline);
+        return null;
+    }
+
+    private @Nullable Observation drainWithScheduler(ServerProcess server, long deadline) throws EngineException {
         if (!controlsScheduler) {
             return super.drainWrites(server, deadline);
         }
@@ -761,6 +778,9 @@ public final class MariadbEngine extends SqlEngine {
                     "rotating the binary log", (keepsLog ? "DO 0" : NEW_BINARY_LOG) + ";" + POSITIONS_SQL, deadline);
             awaitApplied(
                     positions.get(1), request.targetPosition(), new ApplierStallDetector(), false, deadline, deadline);
+        }
+        if (privilegedWrites.beforePromotion(local.process().instance(), deadline)) {
+            wakeUpHousekeeper();
         }
         if (isReceiving(status)) {
             enableWritesThenStop(request, allowWrites, leaseValid, deadline);
@@ -1030,6 +1050,10 @@ public final class MariadbEngine extends SqlEngine {
         removeWaitingCommits(deadline);
         evictor.awaitPendingStatement(operation, deadline);
         ServerProcess server = local.process();
+        if (privilegedWrites.beforeReplication(server.instance(), deadline)) {
+            // A check may have reported the setting.
+            wakeUpHousekeeper();
+        }
         boolean newServerId = serverIds.apply(commands, server.instance(), deadline);
         if (newServerId) {
             stopReceiver(operation, deadline);

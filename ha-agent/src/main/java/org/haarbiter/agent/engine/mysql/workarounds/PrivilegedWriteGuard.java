@@ -1,0 +1,192 @@
+package org.haarbiter.agent.engine.mysql.workarounds;
+
+import java.io.IOException;
+import java.util.Map;
+import java.util.concurrent.locks.LockSupport;
+import org.haarbiter.agent.engine.EngineException;
+import org.haarbiter.agent.engine.disk.StateFile;
+import org.haarbiter.agent.engine.mysql.checks.PrivilegedSessions;
+import org.haarbiter.agent.engine.mysql.client.CommandRunner;
+import org.haarbiter.agent.engine.mysql.client.MysqlException;
+import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
+import org.haarbiter.agent.engine.mysql.client.QueryResult;
+import org.haarbiter.agent.engine.mysql.client.SqlDialect;
+import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Keeps a program such as {@code pt-heartbeat} as root from writing on a MariaDB primary after a switchover. MariaDB has no
+ * {@code super_read_only}, and the program reconnects after a kill. But a session takes its transaction access mode from a global default
+ * when it connects, and that mode binds root too. So the drain makes the default read-only, and kills the privileged sessions.
+ *
+ * <p>An applier takes that mode as well. The default is therefore restored before the server replicates, once the programs have reconnected.
+ * Their sessions stay read-only, so a promotion closes them. A file lets the next agent finish both. Command thread only.
+ */
+public final class PrivilegedWriteGuard {
+    private static final Logger LOG = LoggerFactory.getLogger(PrivilegedWriteGuard.class);
+    private static final String OPERATION = "making the sessions of privileged accounts read-only";
+    private static final String UNDO_OPERATION = "letting new sessions write again";
+
+    /** A session counts if it was used within this time, and then gets as long to reconnect. The server's rejoin waits for that. */
+    private static final int ACTIVE_SECONDS = 2;
+
+    private static final long POLL_NANOS = 10_000_000;
+
+    /**
+     * The sessions that may be read-only.
+     *
+     * @param endId they have lower connection IDs than this; {@link #OPEN} while the default is read-only
+     */
+    private record Block(String instance, long endId) {
+        static final long OPEN = Long.MAX_VALUE;
+    }
+
+    private final CommandRunner commands;
+    private final MysqlSettings settings;
+    private final StateFile file;
+    private @Nullable Block block;
+
+    /** How many sessions are expected to reconnect. */
+    private int programs;
+
+    /** Reads the record of a previous agent, if any. */
+    public PrivilegedWriteGuard(CommandRunner commands, MysqlSettings settings) {
+        this.commands = commands;
+        this.settings = settings;
+        this.file = new StateFile(settings.rebuild().stateDirectory(), "read-only-sessions");
+        try {
+            StateFile.Values values = file.read();
+            block = values == null ? null : new Block(values.text("instance"), values.number("end-id"));
+        } catch (IOException e) {
+            LOG.warn("cannot read {}, so new sessions are assumed to be read-only: {}", file, e.toString());
+            block = new Block("", Block.OPEN);
+        }
+    }
+
+    /** The number of privileged sessions that are in use. Call it before the drain, so that no client waits for it. */
+    public int countActive(long deadline) throws EngineException {
+        return privilegedSessions(" AND TIME<" + ACTIVE_SECONDS, deadline).size();
+    }
+
+    private QueryResult privilegedSessions(String condition, long deadline) throws EngineException {
+        return commands.run(OPERATION, "SELECT ID FROM" + PrivilegedSessions.from(settings) + condition, deadline)
+                .get(0);
+    }
+
+    /**
+     * Ends the privileged sessions of a drained server, and makes their successors read-only. The server's position is final only after this.
+     *
+     * @param active the result of {@link #countActive}
+     */
+    public void block(String instance, int active, long deadline) throws EngineException {
+        try {
+            file.write(Map.of("instance", instance, "end-id", Block.OPEN));
+            commands.tryRun("SET GLOBAL TRANSACTION READ ONLY", deadline);
+        } catch (IOException | MysqlException e) {
+            if (e instanceof MysqlException cause && cause.code() != MysqlException.MISSING_PRIVILEGE) {
+                block = new Block(instance, Block.OPEN);
+                throw commands.failure(OPERATION, cause);
+            }
+            LOG.warn("{} failed, so they can still write: {}", OPERATION, e.getMessage());
+            forget();
+            return;
+        }
+        block = new Block(instance, Block.OPEN);
+        programs = active;
+        QueryResult sessions = privilegedSessions("", deadline);
+        LOG.warn("{}: {} of them could write after the switchover", OPERATION, sessions.size());
+        kill(OPERATION, sessions, deadline);
+        // A killed session may still be committing.
+        for (int i = 0; i < sessions.size(); i++) {
+            while (!privilegedSessions(" AND ID=" + sessions.text(i, 0), deadline)
+                    .isEmpty()) {
+                if (System.nanoTime() - deadline >= 0) {
+                    throw new EngineException(OPERATION + ": session " + sessions.text(i, 0) + " has not ended");
+                }
+                LockSupport.parkNanos(POLL_NANOS);
+            }
+        }
+    }
+
+    /**
+     * Restores the default before an applier starts.
+     *
+     * @return true if it was read-only
+     */
+    public boolean beforeReplication(String instance, long deadline) throws EngineException {
+        long startNanos = System.nanoTime();
+        long waitNanos = Math.min(ACTIVE_SECONDS * 1_000_000_000L, (deadline - startNanos) / 2);
+        while (programs > 0
+                && System.nanoTime() - startNanos < waitNanos
+                && privilegedSessions(" AND COMMAND<>'Killed'", deadline).size() < programs) {
+            LockSupport.parkNanos(5 * POLL_NANOS);
+        }
+        return restoreDefault(instance, deadline);
+    }
+
+    /**
+     * Restores the default, and closes the sessions that may be read-only. Only for a server without waiting commits.
+     *
+     * @return true if the default was read-only
+     */
+    public boolean beforePromotion(String instance, long deadline) throws EngineException {
+        boolean restored = restoreDefault(instance, deadline);
+        Block last = block;
+        if (last != null && last.instance().equals(instance)) {
+            String sql = "SELECT ID FROM" + SqlDialect.MARIADB_CLIENT_SESSIONS + " AND ID<" + last.endId()
+                    + " AND USER NOT IN ('system user',"
+                    + SqlLiterals.quote(settings.agent().user()) + ","
+                    + SqlLiterals.quote(settings.replication().user()) + ")";
+            kill(UNDO_OPERATION, commands.run(UNDO_OPERATION, sql, deadline).get(0), deadline);
+        }
+        if (last != null) {
+            forget();
+        }
+        return restored;
+    }
+
+    /** Also in another process, because the restart of an adoption carries the variables over. */
+    private boolean restoreDefault(String instance, long deadline) throws EngineException {
+        programs = 0;
+        if (block == null || block.endId() != Block.OPEN) {
+            return false;
+        }
+        commands.run(UNDO_OPERATION, "SET GLOBAL TRANSACTION READ WRITE", deadline);
+        // This session may be read-only too.
+        commands.connection().close();
+        long endId = Long.parseLong(commands.run(UNDO_OPERATION, "SELECT CONNECTION_ID()", deadline)
+                .get(0)
+                .text(0, 0));
+        block = new Block(instance, endId);
+        try {
+            file.write(Map.of("instance", instance, "end-id", endId));
+        } catch (IOException e) {
+            LOG.warn("cannot write {}, so the next agent may close more sessions than it must: {}", file, e.toString());
+        }
+        return true;
+    }
+
+    private void forget() {
+        block = null;
+        try {
+            file.delete();
+        } catch (IOException e) {
+            LOG.warn(
+                    "cannot delete {}, so the next agent may close more sessions than it must: {}", file, e.toString());
+        }
+    }
+
+    private void kill(String operation, QueryResult sessions, long deadline) throws EngineException {
+        for (int i = 0; i < sessions.size(); i++) {
+            try {
+                commands.tryRun("KILL " + sessions.text(i, 0), deadline);
+            } catch (MysqlException e) {
+                if (e.code() != MysqlException.NO_SUCH_SESSION) {
+                    throw commands.failure(operation, e);
+                }
+            }
+        }
+    }
+}
