@@ -2,7 +2,7 @@
 # Installs the servers for the demo, the benchmarks and the integration tests: MySQL, MariaDB, Redis, Elasticsearch, RocketMQ, BIND, Knot DNS,
 # PowerDNS, HAProxy, nginx, Prometheus, Alertmanager, non-Java clients and a few tools for the testkit. Idempotent: installed servers need no network.
 #
-#   scripts/install-servers.sh [mysql] [mysql-8] [mariadb] [mariadb-newest] [postgresql] [redis] [redis-newest] [elasticsearch] [rocketmq] [middleware] [bind] [knot] [powerdns] [haproxy] [nginx] [keepalived] [consul] [prometheus] [browser] [systemd] [clients] [node] [rumur] [containers] [faketime] [dnsperf] [mha]   (default: all but the last four)
+#   scripts/install-servers.sh [mysql] [mysql-8] [mariadb] [mariadb-newest] [postgresql] [redis] [redis-newest] [elasticsearch] [rocketmq] [middleware] [dba-tools] [bind] [knot] [powerdns] [haproxy] [nginx] [keepalived] [consul] [prometheus] [browser] [systemd] [clients] [node] [rumur] [containers] [faketime] [dnsperf] [mha]   (default: all but the last four)
 #
 # Existing servers are used: a server named by HA_MYSQLD, HA_MARIADBD, HA_REDIS_SERVER, HA_NAMED, HA_KNOTD, HA_PDNS_SERVER or HA_HAPROXY, or found
 # on PATH, when it is new enough (MySQL 8.0.27, MariaDB 10.11, Redis 7.0, Knot 3.0, PowerDNS 4.3, HAProxy 2.4), and the Elasticsearch 8.0 or newer in the directory HA_ELASTICSEARCH.
@@ -11,6 +11,7 @@
 # The first three come from Debian's unstable suite, through the mirror that this machine's apt already uses (or HA_DEBIAN_MIRROR),
 # Elasticsearch and RocketMQ from Maven Central, through the machine's Maven. Elasticsearch is Elastic's test build, without the licensed features.
 # middleware is ZooKeeper, Kafka, gRPC and Dubbo, also from Maven Central, into .../zookeeper, .../kafka, .../grpc and .../dubbo.
+# dba-tools is Debian's Percona Toolkit, mariadb-dump and mariadb-backup.
 # MariaDB, PostgreSQL, Redis, BIND, Knot, PowerDNS, HAProxy, nginx, keepalived, Prometheus and systemd-nspawn are ordinary Debian packages; so are redis-py, PyMySQL and aiosmtpd.
 # Their services are not started, but Debian enables them for the next boot. The tests do not use them, so you may disable them with systemctl.
 # ioredis comes from the npm registry into ${HA_SERVERS_DIR:-$HOME/.cache/ha-arbiter}/clients, using the installed Node.js or Debian's.
@@ -548,6 +549,14 @@ install_mha() {
   on_path masterha_manager >/dev/null || apt_install mha4mysql-manager mha4mysql-node
 }
 
+install_dba_tools() {
+  local missing=()
+  on_path pt-table-checksum >/dev/null || missing+=(percona-toolkit)
+  on_path mariadb-dump >/dev/null || missing+=(mariadb-client)
+  on_path mariadb-backup >/dev/null || missing+=(mariadb-backup)
+  [ ${#missing[@]} -eq 0 ] || apt_install "${missing[@]}"
+}
+
 install_browser() {
   local missing=()
   on_path chromium >/dev/null || missing+=(chromium)
@@ -574,11 +583,11 @@ fi
 trap restore_services EXIT
 
 [ "$(uname -s)" = Linux ] || fail "this is $(uname -s); the servers require Linux."
-[ $# -gt 0 ] || set -- mysql mysql-8 mariadb mariadb-newest postgresql redis redis-newest elasticsearch rocketmq middleware bind knot powerdns haproxy nginx keepalived consul prometheus browser systemd clients node rumur
+[ $# -gt 0 ] || set -- mysql mysql-8 mariadb mariadb-newest postgresql redis redis-newest elasticsearch rocketmq middleware dba-tools bind knot powerdns haproxy nginx keepalived consul prometheus browser systemd clients node rumur
 for what in "$@"; do
   case $what in
-    mysql | mysql-8 | mariadb | mariadb-newest | postgresql | redis | redis-newest | elasticsearch | rocketmq | middleware | bind | knot | powerdns | haproxy | nginx | keepalived | consul | prometheus | browser | systemd | clients | node | rumur | containers | faketime | dnsperf | mha) ;;
-    *) fail "unknown server '$what' (must be mysql, mysql-8, mariadb, mariadb-newest, postgresql, redis, redis-newest, elasticsearch, rocketmq, middleware, bind, knot, powerdns, haproxy, nginx, keepalived, consul, prometheus, browser, systemd, clients, node, rumur, containers, faketime, dnsperf or mha)." ;;
+    mysql | mysql-8 | mariadb | mariadb-newest | postgresql | redis | redis-newest | elasticsearch | rocketmq | middleware | dba-tools | bind | knot | powerdns | haproxy | nginx | keepalived | consul | prometheus | browser | systemd | clients | node | rumur | containers | faketime | dnsperf | mha) ;;
+    *) fail "unknown server '$what' (must be mysql, mysql-8, mariadb, mariadb-newest, postgresql, redis, redis-newest, elasticsearch, rocketmq, middleware, dba-tools, bind, knot, powerdns, haproxy, nginx, keepalived, consul, prometheus, browser, systemd, clients, node, rumur, containers, faketime, dnsperf or mha)." ;;
   esac
 done
 for what in "$@"; do
