@@ -308,6 +308,11 @@ public final class AgentCore {
         return reconciler.externalStops().marker();
     }
 
+    /** True if an operator has stopped the receiver of a replica whose agent has left this {@link #replicationMarker}. */
+    public static boolean isReceiverStoppedExternally(String marker, Observation server) {
+        return ExternalStopTracker.isReceiverStoppedExternally(marker, server);
+    }
+
     /** Takes over the previous agent's {@link #replicationMarker}. Call it before the first probe. */
     public void inheritReplicationMarker(String marker) {
         reconciler.externalStops().inherit(marker);

@@ -1,5 +1,6 @@
 package org.haarbiter.agent.core;
 
+import java.util.stream.Stream;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.ReplicationThreads;
 
@@ -48,6 +49,13 @@ final class ExternalStopTracker {
 
     private static String markerOf(ReplicationThreads threads, String instance, long epoch) {
         return threads == ReplicationThreads.NONE ? threads.name() : threads + " " + instance + " " + epoch;
+    }
+
+    /** See {@link AgentCore#isReceiverStoppedExternally}. */
+    static boolean isReceiverStoppedExternally(String marker, Observation server) {
+        return server.stoppedThreads().hasReceiver()
+                && Stream.of(ReplicationThreads.RECEIVER, ReplicationThreads.BOTH)
+                        .anyMatch(threads -> marker.startsWith(threads + " " + server.instance() + " "));
     }
 
     /** The threads whose stop would be external. The engine applies that to their current state, which a probe may not have seen yet. */

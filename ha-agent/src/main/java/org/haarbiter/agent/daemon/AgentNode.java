@@ -193,8 +193,8 @@ public final class AgentNode implements AutoCloseable {
         }
         this.preparation = new PreparationRunner(engine::preparer, this::onSourceMoved, stateDirectory, Ticker.SYSTEM);
         this.leaseHandover = new LeaseHandoverFile(stateDirectory);
-        this.completenessFile = new MarkerFile(stateDirectory, "data-complete");
-        this.replicationFile = new MarkerFile(stateDirectory, "replication-started");
+        this.completenessFile = MarkerFile.completeness(stateDirectory);
+        this.replicationFile = MarkerFile.replication(stateDirectory);
         this.killFile = new KillFile(stateDirectory);
         killFile.load();
         engine.onKill(reason -> killFile.record(System.currentTimeMillis(), reason));

@@ -16,8 +16,23 @@ final class MarkerFile {
     private final StateFile file;
     private String saved = "";
 
-    MarkerFile(Path directory, String name) {
+    private MarkerFile(Path directory, String name) {
         this.file = new StateFile(directory, name);
+    }
+
+    /** The file of {@link org.haarbiter.agent.core.AgentCore#completenessMarker}. */
+    static MarkerFile completeness(Path stateDirectory) {
+        return new MarkerFile(stateDirectory, "data-complete");
+    }
+
+    /** The file of {@link org.haarbiter.agent.core.AgentCore#replicationMarker}. */
+    static MarkerFile replication(Path stateDirectory) {
+        return new MarkerFile(stateDirectory, "replication-started");
+    }
+
+    void delete() throws IOException {
+        file.delete();
+        saved = "";
     }
 
     /** Reads the marker; empty if there is none. */

@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.locks.LockSupport;
+import org.haarbiter.agent.core.AgentCore;
 import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.GracePeriod;
@@ -63,6 +64,7 @@ final class StopHook {
         engine.onKill(reason -> kills.record(System.currentTimeMillis(), "its agent had failed, and " + reason));
         boolean safe = fence(
                 engine,
+                MarkerFile.replication(settings.stateDirectory()),
                 Duration.ofMillis(settings.timing().probeTimeoutMillis()),
                 Duration.ofMillis(settings.timing().fenceBudgetMillis()),
                 timeout);
@@ -140,7 +142,8 @@ final class StopHook {
      * @param timeout how long the hook keeps retrying
      * @return true if the server is known not to accept writes, or needs no fence
      */
-    static boolean fence(Engine engine, Duration probeTimeout, Duration fenceTimeout, Duration timeout) {
+    static boolean fence(
+            Engine engine, MarkerFile replication, Duration probeTimeout, Duration fenceTimeout, Duration timeout) {
         if (!engine.capabilities().protocol().usesLeases()) {
             LOG.info("leaving the server unchanged: its own cluster elects the primary");
             return true;
@@ -165,9 +168,13 @@ final class StopHook {
                 LOG.info("leaving the server unchanged: it is read-only and replicates from {}", observation.source());
                 return true;
             }
+            if (readOnly && !fenced && isStoppedByOperator(replication, observation)) {
+                LOG.info("leaving the server unchanged: it is read-only, and an operator has stopped its replication");
+                return true;
+            }
             if (readOnly && fenced) {
                 if (observation.source() != null) {
-                    seal(engine, fenceTimeout);
+                    seal(engine, replication, fenceTimeout);
                 }
                 LOG.warn("the stop hook fenced the server in {} ms", (System.nanoTime() - start) / 1_000_000);
                 return true;
@@ -199,6 +206,17 @@ final class StopHook {
         }
     }
 
+    /** A seal or a promotion would have cleared the marker. A fence would disconnect the backup, and the seal start the applier. */
+    private static boolean isStoppedByOperator(MarkerFile replication, Observation observation) {
+        try {
+            return observation.stoppedThreads().hasReceiver()
+                    && AgentCore.isReceiverStoppedExternally(replication.read(), observation);
+        } catch (IOException e) {
+            LOG.warn("cannot tell who has stopped replication: {}", e.toString());
+            return false;
+        }
+    }
+
     /**
      * True if a server that is slow to fence need not be killed. It acknowledges no write once its replicas are sealed,
      * and no member is promoted before that.
@@ -212,7 +230,14 @@ final class StopHook {
      * Seals the server. Its source may be gone permanently, or may become a primary again. Acks from a server without
      * an agent must not be relied on.
      */
-    private static void seal(Engine engine, Duration timeout) {
+    private static void seal(Engine engine, MarkerFile replication, Duration timeout) {
+        try {
+            replication.delete();
+        } catch (IOException e) {
+            LOG.warn(
+                    "the next agent may take this seal for an operator's stop, and leave replication stopped: {}",
+                    e.toString());
+        }
         try {
             engine.seal(timeout);
         } catch (EngineException e) {

@@ -2,6 +2,7 @@ package org.haarbiter.agent.daemon;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.nio.file.Path;
 import java.time.Duration;
 import org.haarbiter.agent.engine.FollowRequest;
 import org.haarbiter.agent.engine.PromoteRequest;
@@ -11,6 +12,7 @@ import org.haarbiter.agent.engine.memory.MemoryServer;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.ServerState;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 class StopHookTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(1);
@@ -21,14 +23,28 @@ class StopHookTest {
     private final MemoryServer replica = fleet.add(new HostPort("b", 3306));
     private final MemoryEngine replicaEngine = new MemoryEngine(fleet, replica);
 
+    @TempDir
+    @SuppressWarnings("NullAway.Init")
+    Path stateDirectory;
+
     private void startReplication() throws Exception {
         primaryEngine.promote(new PromoteRequest(1, "", 0), () -> true, TIMEOUT);
         replicaEngine.follow(new FollowRequest(primary.address(), true), TIMEOUT);
         assertThat(primary.write("before", 1_000)).isTrue();
     }
 
-    private static boolean runHook(MemoryEngine engine) {
-        return StopHook.fence(engine, TIMEOUT, TIMEOUT, TIMEOUT);
+    private boolean runHook(MemoryEngine engine) {
+        return StopHook.fence(engine, MarkerFile.replication(stateDirectory), TIMEOUT, TIMEOUT, TIMEOUT);
+    }
+
+    /** The next agent would otherwise take the seal for an operator's stop. */
+    @Test
+    void sealOfDisconnectedReplicaClearsTheReplicationMarker() throws Exception {
+        replicaEngine.follow(new FollowRequest(new HostPort("gone", 3306), true), TIMEOUT);
+        MarkerFile.replication(stateDirectory).update("a marker", Runnable::run);
+
+        assertThat(runHook(replicaEngine)).isTrue();
+        assertThat(MarkerFile.replication(stateDirectory).read()).isEmpty();
     }
 
     @Test

@@ -709,11 +709,12 @@ final class FaultInjector {
         boolean slow = !hasWatchdog && random.percent(30);
         world.eventQueue.schedule(slow ? random.millis(60, 1_500) : random.millis(1, 60), () -> {
             agent.hookPending = false;
-            if (server.isReplicating() && server.isResponsive()) {
+            if (server.isResponsive() && (server.isReplicating() || agent.isStoppedByOperator())) {
                 world.count("stop-hook-left-replica");
             } else {
                 fenceExternally(server, "the stop hook");
                 if (server.isUp()) {
+                    agent.deleteReplicationMarker();
                     server.seal(problem -> {});
                 }
             }

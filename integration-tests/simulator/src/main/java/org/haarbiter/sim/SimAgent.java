@@ -187,6 +187,17 @@ final class SimAgent extends SimAgentProcess {
         advance(newCore);
     }
 
+    /** What the stop hook concludes from the marker. */
+    boolean isStoppedByOperator() {
+        return server.stoppedThreads().hasReceiver()
+                && !server.writable
+                && AgentCore.isReceiverStoppedExternally(replicationMarker, server.probe());
+    }
+
+    void deleteReplicationMarker() {
+        replicationMarker = "";
+    }
+
     /** Empties the state directory of a stopped agent. The marker in the server's data directory stays. */
     void loseState() {
         markedInstance = storedStamp.epoch() > 0 ? server.instance() : markedInstance;

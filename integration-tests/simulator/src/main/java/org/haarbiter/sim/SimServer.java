@@ -953,7 +953,7 @@ final class SimServer extends SimProcess {
         }
     }
 
-    private ReplicationThreads stoppedThreads() {
+    ReplicationThreads stoppedThreads() {
         return source == null || isRedis()
                 ? ReplicationThreads.NONE
                 : ReplicationThreads.of(!receiverEnabled, stoppedByOperator.hasApplier());

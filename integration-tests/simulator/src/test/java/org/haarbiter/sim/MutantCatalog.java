@@ -177,8 +177,8 @@ final class MutantCatalog {
                     "commits wait for a stopped replica for ever",
                     "liveness",
                     master("rules/GoalPlanner"),
-                    "return overdueNanos >= 0;",
-                    "return false;"),
+                    "acksNeeded(group, member, primary, settings)));",
+                    "false));"),
             mutant(
                     SeedRange.REDIS_CLUSTER,
                     "a Redis Cluster node without leases is fenced",

@@ -21,6 +21,7 @@ import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.ServerBinaries;
 import org.haarbiter.testkit.SqlServer;
 import org.haarbiter.testkit.WriteWorkload;
+import org.haarbiter.testkit.cluster.Checkout;
 import org.haarbiter.testkit.cluster.HactlRunner;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
@@ -226,7 +227,17 @@ class DbaToolsIT {
         c.executeAsRoot("STOP REPLICA");
         String rows = c.queryAsRoot(COUNT_WRITES);
         awaitProblem(c, ProblemCode.REPLICATION_RECEIVER_STOPPED);
-        cluster.agents().restart(c.name(), List.of());
+        cluster.agent(c.name()).kill9();
+        cluster.agent(c.name()).awaitExit(TIMEOUT);
+        start(
+                        "env",
+                        "SERVICE_RESULT=signal",
+                        Checkout.launcher("ha-agent"),
+                        "fence-after-stop",
+                        "--config",
+                        cluster.agents().configFile(c.name()).toString())
+                .assertExit(0);
+        cluster.agent(c.name()).start();
         await(c, "has left the sync set", member -> member.writes().ackRole().equals("async"));
         assertThat(c.queryAsRoot(COUNT_WRITES)).isEqualTo(rows);
 

@@ -127,7 +127,7 @@ public final class PrivilegedWriteGuard {
     }
 
     /**
-     * Restores the default, and closes the sessions that may be read-only. Only for a server without waiting commits.
+     * Restores the default, and closes the sessions that may be read-only. None of them can have a commit that waits for an ack.
      *
      * @return true if the default was read-only
      */
