@@ -19,9 +19,8 @@ import org.jspecify.annotations.Nullable;
  * A real Elasticsearch cluster. It is fenced after every full-cluster start: no primary shard is recovered from disk
  * until {@value #START_FENCE} is raised above 0. Until then, reads and writes fail.
  *
- * <p>Clients write through the alias {@value #WRITE_ALIAS}. The stream consumer writes through {@value #STREAM_ALIAS},
- * another alias of the same index. While the client alias has no write index, client writes are rejected but the
- * consumer can still write.
+ * <p>Clients write through the alias {@value #WRITE_ALIAS}. The stream consumer writes to the newest index behind it. While the alias has no
+ * write index, client writes are rejected but the consumer can still write.
  */
 public final class ElasticsearchCluster implements DatabaseServer {
 
@@ -33,9 +32,6 @@ public final class ElasticsearchCluster implements DatabaseServer {
 
     /** The alias through which clients read and write. */
     public static final String WRITE_ALIAS = "app-writes";
-
-    /** The alias through which the stream consumer writes. */
-    public static final String STREAM_ALIAS = "app-writes.stream";
 
     private static final String INDEX = "app-writes-1";
 
@@ -369,8 +365,8 @@ public final class ElasticsearchCluster implements DatabaseServer {
         createIndex(INDEX, """
                 {"settings": {"number_of_shards": 2, "number_of_replicas": %d},
                  "mappings": {"properties": {"n": {"type": "long"}}},
-                 "aliases": {"%s": {"is_write_index": false}, "%s": {}}}
-                """.formatted(Math.min(1, replicas), WRITE_ALIAS, STREAM_ALIAS));
+                 "aliases": {"%s": {"is_write_index": false}}}
+                """.formatted(Math.min(1, replicas), WRITE_ALIAS));
         createIndex(MessageStream.CHECKPOINTS, """
                 {"settings": {"number_of_shards": 1, "number_of_replicas": %d},
                  "mappings": {"dynamic": false}}

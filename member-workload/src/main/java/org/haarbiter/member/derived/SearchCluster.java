@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
@@ -15,6 +16,7 @@ import java.util.function.Function;
 import org.haarbiter.common.http.HttpClientException;
 import org.haarbiter.common.http.JsonHttpClient;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.IndexNames;
 import org.haarbiter.common.settings.Credentials;
 import org.haarbiter.member.breaker.Breaker;
 import org.haarbiter.member.core.Shard;
@@ -75,12 +77,13 @@ public final class SearchCluster implements WatermarkStore {
     private final JsonHttpClient client;
     private final Breaker breaker;
     private volatile int currentNode;
+    private volatile boolean isConcreteIndex;
     private volatile @Nullable Generation lastGeneration;
 
     /**
      * Creates the cluster's client without connecting.
      *
-     * @param index the target index, or an alias of it that stays writable when the arbiter fences the cluster
+     * @param index the target index, or an alias. Documents then go directly to its newest index, whether clients may write or not
      */
     public SearchCluster(String index, MemberSettings.Cluster settings) {
         this.index = index;
@@ -184,14 +187,39 @@ public final class SearchCluster implements WatermarkStore {
 
     @Override
     public void put(Collection<MemberDocument> members) throws DerivedStoreException {
-        if (!members.isEmpty()) {
-            put(List.copyOf(members));
+        if (members.isEmpty()) {
+            return;
+        }
+        List<String> indices = resolveIndices();
+        List<MemberDocument> batch = new ArrayList<>(members);
+        if (indices.size() > 1) {
+            // A client, or this consumer before a restart, may have written a document just before the rollover.
+            Map<String, Long> stored = multiGet(
+                    indices.get(indices.size() - 2),
+                    batch.stream().map(MemberDocument::id).toList(),
+                    "version",
+                    doc -> doc.path("_version").asLong());
+            batch.removeIf(document -> stored.getOrDefault(document.id(), Long.MIN_VALUE) >= document.version());
+        }
+        if (!batch.isEmpty()) {
+            put(indices.get(indices.size() - 1), batch);
         }
     }
 
-    private void put(List<MemberDocument> batch) throws DerivedStoreException {
+    /** The indices behind {@link #index}, oldest first. An alias is resolved for each batch, since clients follow a rollover at once. */
+    private List<String> resolveIndices() throws DerivedStoreException {
+        List<String> indices = new ArrayList<>();
+        if (!isConcreteIndex) {
+            request("GET", generationPath(index), "").fieldNames().forEachRemaining(indices::add);
+            indices.sort(IndexNames.OLDEST_FIRST);
+            isConcreteIndex = indices.contains(index);
+        }
+        return indices.isEmpty() ? List.of(index) : indices;
+    }
+
+    private void put(String target, List<MemberDocument> batch) throws DerivedStoreException {
         StringBuilder lines = new StringBuilder();
-        batch.forEach(document -> appendDocument(lines, index, document.id(), document.version(), document.body()));
+        batch.forEach(document -> appendDocument(lines, target, document.id(), document.version(), document.body()));
         try {
             sendBulk(lines);
         } catch (DerivedStoreException e) {
@@ -209,8 +237,8 @@ public final class SearchCluster implements WatermarkStore {
                         e);
                 return;
             }
-            put(batch.subList(0, batch.size() / 2));
-            put(batch.subList(batch.size() / 2, batch.size()));
+            put(target, batch.subList(0, batch.size() / 2));
+            put(target, batch.subList(batch.size() / 2, batch.size()));
         }
     }
 

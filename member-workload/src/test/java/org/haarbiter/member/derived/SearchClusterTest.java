@@ -1,5 +1,6 @@
 package org.haarbiter.member.derived;
 
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -10,7 +11,9 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.member.settings.MemberSettings;
@@ -21,8 +24,9 @@ class SearchClusterTest {
     private static void put(int status, String response) throws IOException, DerivedStoreException {
         HttpServer node = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
         node.createContext("/", exchange -> {
-            byte[] body = response.getBytes(StandardCharsets.UTF_8);
-            exchange.sendResponseHeaders(status, body.length);
+            boolean lookup = exchange.getRequestMethod().equals("GET");
+            byte[] body = (lookup ? "{\"members\": {}}" : response).getBytes(StandardCharsets.UTF_8);
+            exchange.sendResponseHeaders(lookup ? 200 : status, body.length);
             try (OutputStream out = exchange.getResponseBody()) {
                 out.write(body);
             }
@@ -69,6 +73,42 @@ class SearchClusterTest {
         } finally {
             node.stop(0);
         }
+    }
+
+    @Test
+    void writesToNewestIndexWhatPreviousOneLacks() throws IOException, DerivedStoreException {
+        List<String> bulks = new CopyOnWriteArrayList<>();
+        Map<String, String> responses = Map.of(
+                "/orders/_settings/index.uuid,index.history.uuid",
+                "{\"shrink-a1b2-orders-1\": {}, \"orders-000003\": {}, \"orders-000002\": {}}",
+                "/orders-000002/_mget",
+                """
+                {"docs": [{"_id": "same", "found": true, "_version": 5}, {"_id": "updated", "found": true, "_version": 4}]}""");
+        HttpServer node = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+        node.createContext("/", exchange -> {
+            String path = exchange.getRequestURI().getPath();
+            if (path.equals("/_bulk")) {
+                bulks.add(new String(exchange.getRequestBody().readAllBytes(), StandardCharsets.UTF_8));
+            }
+            byte[] body = responses.getOrDefault(path, "{}").getBytes(StandardCharsets.UTF_8);
+            exchange.sendResponseHeaders(200, body.length);
+            try (OutputStream out = exchange.getResponseBody()) {
+                out.write(body);
+            }
+        });
+        node.start();
+        List<HostPort> nodes =
+                List.of(new HostPort("127.0.0.1", node.getAddress().getPort()));
+        try (SearchCluster cluster = new SearchCluster("orders", new MemberSettings.Cluster(nodes, null, null))) {
+            cluster.put(List.of(new MemberDocument("same", 5, "{}"), new MemberDocument("updated", 5, "{}")));
+        } finally {
+            node.stop(0);
+        }
+        assertThat(bulks)
+                .singleElement()
+                .asString()
+                .contains("\"_index\":\"orders-000003\",\"_id\":\"updated\"")
+                .doesNotContain("same");
     }
 
     @Test

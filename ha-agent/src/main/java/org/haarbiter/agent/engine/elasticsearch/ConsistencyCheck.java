@@ -4,15 +4,17 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
 import java.util.TreeMap;
-import java.util.TreeSet;
+import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Supplier;
 import org.haarbiter.common.http.HttpClientException;
 import org.haarbiter.common.http.JsonHttpClient;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.IndexNames;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.os.DaemonThreads;
@@ -21,7 +23,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Checks whether this cluster has the same data as the primary. Compares the indices behind the aliases, each index's
+ * Follows the primary's rollovers, and checks whether this cluster has the same data. Compares the indices behind the aliases, their
  * document count, and a sample of documents. The stream keeps running, so differences are rechecked and only persistent
  * ones count. Documents are compared until they match once, and again for a recreated index; an {@link IndexComparison}
  * runs until the check is stopped. Runs on its own thread.
@@ -53,6 +55,25 @@ final class ConsistencyCheck {
     private static final long ATTEMPT_DELAY_NANOS = 200_000_000;
     private static final int IN_FLIGHT_TOLERANCE = 20;
 
+    /** A rolled-over alias may have one in this many documents fewer than on the primary. */
+    private static final int ROLLOVER_TOLERANCE_FRACTION = 1_000;
+
+    /** The default of {@code index.max_result_window}. */
+    private static final int MAX_HITS = 10_000;
+
+    /**
+     * What is compared as a whole.
+     *
+     * @param name an index, or an alias that is rolled over
+     * @param rolledOver true for such an alias. The clusters switch to a new index at different moments, so a document may be in
+     *     different indices, in two of them, or already deleted with one. Its documents are compared wherever they are
+     * @param primaryIndices the primary's indices to take samples from
+     * @param localIndex this cluster's index to take a sample from
+     * @param expired the primary's indices that do not count
+     */
+    private record Scope(
+            String name, boolean rolledOver, List<String> primaryIndices, String localIndex, List<String> expired) {}
+
     private final ElasticsearchSettings settings;
     private final JsonHttpClient client;
     private final HostPort primary;
@@ -62,6 +83,8 @@ final class ConsistencyCheck {
     private volatile Problem progress;
     private final Supplier<String> storedMismatch;
     private final IndexComparison indexComparison;
+    private final RolloverFollower rollovers;
+    private final Lock rolloverLock;
 
     /** The confirmed index difference; empty for none, and null while the stored one still applies. */
     private volatile @Nullable String mismatch;
@@ -76,14 +99,21 @@ final class ConsistencyCheck {
      * Starts comparing.
      *
      * @param storedMismatch returns the value of {@link ElasticsearchClusterState#MISMATCH} as of the last probe; called from any thread
+     * @param rolloverLock held while an index is created. No index is created after a {@link #stop} under this lock
      */
     ConsistencyCheck(
-            ElasticsearchSettings settings, JsonHttpClient client, HostPort primary, Supplier<String> storedMismatch) {
+            ElasticsearchSettings settings,
+            JsonHttpClient client,
+            HostPort primary,
+            Supplier<String> storedMismatch,
+            Lock rolloverLock) {
         this.settings = settings;
         this.client = client.withMaxBytes(MAX_BYTES);
         this.primary = primary;
         this.storedMismatch = storedMismatch;
         this.indexComparison = new IndexComparison(settings, this.client, primary);
+        this.rollovers = new RolloverFollower(settings, this.client, primary, indexComparison);
+        this.rolloverLock = rolloverLock;
         this.progress = unverified("The comparison is starting.", "");
         this.thread = DaemonThreads.create("consistency-check", this::run);
         thread.start();
@@ -155,14 +185,14 @@ final class ConsistencyCheck {
             primaryFailure = e;
         }
         indexComparison.readLocal();
-        publish(indexComparison.difference());
+        String rolloverError = primaryFailure == null ? followRollovers() : "";
+        String difference = indexComparison.difference();
+        publish(difference.isEmpty() || rolloverError.isEmpty() ? difference : difference + " (" + rolloverError + ")");
         if (primaryFailure != null) {
             throw primaryFailure;
         }
-        for (String index : indexComparison.recreated()) {
-            if (findDifference(index).isEmpty()) {
-                indexComparison.markVerified(index);
-            }
+        if (indexComparison.needsVerification() && findDifference().isEmpty()) {
+            indexComparison.markVerified();
         }
         if (!passed) {
             String diff = findDifference();
@@ -177,7 +207,24 @@ final class ConsistencyCheck {
                     SAMPLE_SIZE);
         }
         List<String> tooLarge = indexComparison.tooLarge();
-        return tooLarge.isEmpty() ? "" : "the mapping of index " + tooLarge.get(0) + " is too large to compare";
+        return tooLarge.isEmpty()
+                ? rolloverError
+                : "the mapping of index " + tooLarge.get(0) + " is too large to compare";
+    }
+
+    /** Returns why a rollover could not be repeated here; empty if nothing failed. */
+    private String followRollovers() {
+        rolloverLock.lock();
+        try {
+            if (!stopped) {
+                rollovers.follow();
+            }
+            return "";
+        } catch (HttpClientException e) {
+            return "repeating the primary's rollover failed: " + e.getMessage();
+        } finally {
+            rolloverLock.unlock();
+        }
     }
 
     /**
@@ -225,26 +272,23 @@ final class ConsistencyCheck {
 
     /** Describes a persistent difference; empty if there is none. */
     private String findDifference() throws HttpClientException {
-        TreeSet<String> indices = indices(settings.address());
-        TreeSet<String> primaryIndices = indices(primary);
-        TreeSet<String> missing = new TreeSet<>(primaryIndices);
-        missing.removeAll(indices);
+        List<String> missing = indexComparison.missingIndices();
         if (!missing.isEmpty()) {
             return "this cluster is missing " + missing + " behind " + settings.aliases()
                     + ": create them as on the primary";
         }
-        if (indices.isEmpty()) {
+        List<Scope> scopes = settings.aliases().stream()
+                .map(this::scopeOf)
+                .filter(Objects::nonNull)
+                .distinct()
+                .toList();
+        if (scopes.isEmpty()) {
             return "this cluster has no index behind " + settings.aliases();
         }
-        TreeSet<String> extra = new TreeSet<>(indices);
-        extra.removeAll(primaryIndices);
-        if (!extra.isEmpty()) {
-            return "the primary is missing " + extra + " behind " + settings.aliases();
-        }
         int done = 0;
-        for (String index : indices) {
-            progress = unverified("Comparing index " + (done + 1) + " of " + indices.size() + ", " + index + ".", "");
-            String diff = findDifference(index);
+        for (Scope scope : scopes) {
+            progress = unverified("Comparing " + scope.name() + ", " + (done + 1) + " of " + scopes.size() + ".", "");
+            String diff = findDifference(scope);
             if (!diff.isEmpty()) {
                 return diff;
             }
@@ -253,53 +297,72 @@ final class ConsistencyCheck {
         return "";
     }
 
-    /** The indices behind the aliases in that node's cluster. */
-    private TreeSet<String> indices(HostPort node) throws HttpClientException {
-        TreeSet<String> indices = ElasticsearchClusterState.indicesOf(
-                settings.aliases(), request(node, "GET", ElasticsearchHousekeeper.aliasPath(settings), ""));
-        indices.remove(settings.checkpointIndex());
-        return indices;
+    /** Null if either cluster lacks the alias. */
+    private @Nullable Scope scopeOf(String alias) {
+        List<AliasedIndex> remote = indexComparison.primaryIndices(alias);
+        List<AliasedIndex> local = indexComparison.localIndices(alias);
+        if (remote.isEmpty() || local.isEmpty()) {
+            return null;
+        }
+        String newest = local.get(local.size() - 1).name();
+        if (remote.size() == 1 && local.size() == 1 && !remote.get(0).managed()) {
+            return new Scope(newest, false, List.of(newest), newest, List.of());
+        }
+        List<String> kept = new ArrayList<>();
+        List<String> expired = new ArrayList<>();
+        remote.forEach(index -> (indexComparison.hasExpiredHere(index) ? expired : kept).add(index.name()));
+        return new Scope(alias, true, kept, newest, expired);
     }
 
-    private String findDifference(String index) throws HttpClientException {
-        String countDiff = "";
+    private String findDifference(Scope scope) throws HttpClientException {
+        String diff = "";
         for (int i = 0; i < MAX_ATTEMPTS && !stopped; i++) {
-            countDiff = compareCounts(index);
-            if (countDiff.isEmpty()) {
+            diff = compareCounts(scope);
+            if (diff.isEmpty()) {
                 break;
             }
             LockSupport.parkNanos(ATTEMPT_DELAY_NANOS);
         }
-        if (!countDiff.isEmpty()) {
-            return countDiff;
+        for (String index : scope.primaryIndices()) {
+            diff = diff.isEmpty() ? compareSample(scope, primary, index) : diff;
         }
-        for (HostPort sampledNode : List.of(primary, settings.address())) {
-            String diff = compareSample(index, sampledNode);
-            if (!diff.isEmpty()) {
-                return diff;
-            }
-        }
-        return "";
+        return diff.isEmpty() ? compareSample(scope, settings.address(), scope.localIndex()) : diff;
     }
 
-    private String compareCounts(String index) throws HttpClientException {
-        long before = count(primary, index);
-        long local = count(settings.address(), index);
-        long after = count(primary, index);
+    private String compareCounts(Scope scope) throws HttpClientException {
+        long expired = 0;
+        for (String index : scope.expired()) {
+            expired += count(primary, index);
+        }
+        long before = count(primary, scope.name()) - expired;
+        long local = count(settings.address(), scope.name());
+        long after = count(primary, scope.name()) - expired;
         // While the primary is receiving writes, some are in flight.
         long tolerance = before == after ? 0 : 2 * Math.abs(after - before) + IN_FLIGHT_TOLERANCE;
-        return Math.abs(local - after) <= tolerance
+        boolean matches = scope.rolledOver()
+                ? after - local
+                        <= tolerance
+                                + after / ROLLOVER_TOLERANCE_FRACTION
+                                + (long) IN_FLIGHT_TOLERANCE
+                                        * scope.primaryIndices().size()
+                : Math.abs(local - after) <= tolerance;
+        return matches
                 ? ""
-                : "index " + index + " has " + local + " documents here and " + after + " on the primary";
+                : (scope.rolledOver() ? "alias " : "index ") + scope.name() + " has " + local + " documents here and "
+                        + after + " on the primary";
     }
 
-    private String compareSample(String index, HostPort sampledNode) throws HttpClientException {
+    private String compareSample(Scope scope, HostPort sampledNode, String index) throws HttpClientException {
         List<String> ids = sample(sampledNode, index);
         for (int i = 0; i < MAX_ATTEMPTS && !ids.isEmpty() && !stopped; i++) {
             if (i > 0) {
                 LockSupport.parkNanos(ATTEMPT_DELAY_NANOS);
+                if (scope.rolledOver()) {
+                    refresh(primary, scope.name());
+                    refresh(settings.address(), scope.name());
+                }
             }
-            ids = differingIds(index, ids);
+            ids = differingIds(scope, ids);
         }
         return ids.isEmpty()
                 ? ""
@@ -307,10 +370,10 @@ final class ConsistencyCheck {
     }
 
     /** The ids of the documents that differ between the two clusters. A single document that is too large to fetch counts as equal. */
-    private List<String> differingIds(String index, List<String> ids) throws HttpClientException {
+    private List<String> differingIds(Scope scope, List<String> ids) throws HttpClientException {
         try {
-            TreeMap<String, JsonNode> local = documents(settings.address(), index, ids);
-            TreeMap<String, JsonNode> remote = documents(primary, index, ids);
+            TreeMap<String, JsonNode> local = documents(settings.address(), scope, ids);
+            TreeMap<String, JsonNode> remote = documents(primary, scope, ids);
             return ids.stream()
                     .filter(id -> !Objects.equals(local.get(id), remote.get(id)))
                     .toList();
@@ -322,15 +385,19 @@ final class ConsistencyCheck {
         List<String> differing = new ArrayList<>();
         int half = ids.size() / 2;
         if (half > 0) {
-            differing.addAll(differingIds(index, ids.subList(0, half)));
-            differing.addAll(differingIds(index, ids.subList(half, ids.size())));
+            differing.addAll(differingIds(scope, ids.subList(0, half)));
+            differing.addAll(differingIds(scope, ids.subList(half, ids.size())));
         }
         return differing;
     }
 
     private long count(HostPort node, String index) throws HttpClientException {
-        request(node, "POST", "/" + index + "/_refresh", "");
+        refresh(node, index);
         return request(node, "GET", "/" + index + "/_count", "").path("count").asLong(-1);
+    }
+
+    private void refresh(HostPort node, String index) throws HttpClientException {
+        request(node, "POST", "/" + index + "/_refresh", "");
     }
 
     private List<String> sample(HostPort node, String index) throws HttpClientException {
@@ -345,14 +412,23 @@ final class ConsistencyCheck {
         return sample;
     }
 
-    private TreeMap<String, JsonNode> documents(HostPort node, String index, List<String> ids)
+    /** The contents of the documents, by id. Of several copies, that in the newest index counts. */
+    private TreeMap<String, JsonNode> documents(HostPort node, Scope scope, List<String> ids)
             throws HttpClientException {
         TreeMap<String, JsonNode> found = new TreeMap<>();
-        if (ids.isEmpty()) {
+        if (scope.rolledOver()) {
+            ObjectNode query = JSON.createObjectNode().put("size", MAX_HITS);
+            query.putObject("query").putObject("ids").set("values", JSON.valueToTree(ids));
+            List<JsonNode> hits = new ArrayList<>();
+            request(node, "POST", "/" + scope.name() + "/_search", query.toString())
+                    .at("/hits/hits")
+                    .forEach(hits::add);
+            hits.sort(Comparator.comparing(hit -> hit.path("_index").asText(), IndexNames.OLDEST_FIRST));
+            hits.forEach(hit -> found.put(hit.path("_id").asText(), hit.path("_source")));
             return found;
         }
         String body = JSON.createObjectNode().set("ids", JSON.valueToTree(ids)).toString();
-        request(node, "POST", "/" + index + "/_mget", body).path("docs").forEach(doc -> {
+        request(node, "POST", "/" + scope.name() + "/_mget", body).path("docs").forEach(doc -> {
             if (doc.path("found").asBoolean()) {
                 found.put(doc.path("_id").asText(), doc.path("_source"));
             }

@@ -13,6 +13,8 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.locks.Lock;
+import java.util.concurrent.locks.ReentrantLock;
 import java.util.stream.Collectors;
 import org.haarbiter.agent.engine.CertificateExpiry;
 import org.haarbiter.agent.engine.Observation;
@@ -45,6 +47,7 @@ final class ElasticsearchHousekeeper implements AutoCloseable {
     private final ElasticsearchSettings settings;
     private final JsonHttpClient client;
     private final ExecutorService executor;
+    private final Lock rolloverLock = new ReentrantLock();
     private final AtomicBoolean busy = new AtomicBoolean();
     private final Map<String, HostPort> addresses = new ConcurrentHashMap<>();
     private volatile List<String> partitions = List.of();
@@ -153,7 +156,12 @@ final class ElasticsearchHousekeeper implements AutoCloseable {
             return;
         }
         stopComparison();
-        comparison = new ConsistencyCheck(settings, client, primary, () -> storedMismatch);
+        comparison = new ConsistencyCheck(settings, client, primary, () -> storedMismatch, rolloverLock);
+    }
+
+    /** Held while a rollover of the primary is repeated here. A promotion takes it, so that it finds the newest index. */
+    Lock rolloverLock() {
+        return rolloverLock;
     }
 
     /**

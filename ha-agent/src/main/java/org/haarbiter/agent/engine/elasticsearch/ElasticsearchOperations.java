@@ -5,12 +5,11 @@ import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
 import java.util.TreeSet;
+import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
-import java.util.regex.Pattern;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.FollowRequest;
 import org.haarbiter.agent.engine.GracePeriod;
@@ -19,6 +18,7 @@ import org.haarbiter.agent.engine.PromoteRequest;
 import org.haarbiter.agent.process.ExitHandler;
 import org.haarbiter.common.http.HttpClientException;
 import org.haarbiter.common.http.JsonHttpClient;
+import org.haarbiter.common.model.IndexNames;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.jspecify.annotations.Nullable;
@@ -35,10 +35,6 @@ final class ElasticsearchOperations {
     private static final long POLL_NANOS = 3_000_000;
     private static final int FORBIDDEN = 403;
     private static final String WRITE_INDEX = "is_write_index";
-    private static final Pattern NUMBER = Pattern.compile("[0-9]+");
-
-    /** The longest index name that Elasticsearch accepts, in bytes. */
-    private static final int MAX_NAME_BYTES = 255;
 
     /**
      * The request bodies that remove an operator's write block. Each has one setting, because under the block
@@ -47,9 +43,6 @@ final class ElasticsearchOperations {
     private static final List<String> CLEAR_OPERATOR_BLOCK = List.of(
             "{\"persistent\":{\"" + ElasticsearchClusterState.READ_ONLY_ALLOW_DELETE + "\":null}}",
             "{\"transient\":{\"" + ElasticsearchClusterState.READ_ONLY_ALLOW_DELETE + "\":null}}");
-
-    /** Orders index names as rollovers create them. */
-    static final Comparator<String> OLDEST_FIRST = Comparator.comparing(ElasticsearchOperations::numericSortKey);
 
     private static final long MIN_TIMEOUT_NANOS = 100_000_000;
 
@@ -85,15 +78,23 @@ final class ElasticsearchOperations {
     static void setAliasesWritable(
             ElasticsearchSettings settings, JsonHttpClient client, boolean writable, long deadline)
             throws HttpClientException {
-        setAliasesWritable(
-                settings,
-                client,
-                client.request(settings.address(), "GET", ElasticsearchHousekeeper.aliasPath(settings), "", deadline),
-                writable,
-                deadline);
+        String path = ElasticsearchHousekeeper.aliasPath(settings);
+        JsonNode aliases = client.request(settings.address(), "GET", path, "", deadline);
+        while (true) {
+            setWriteIndices(settings, client, aliases, writable, deadline);
+            if (writable) {
+                return;
+            }
+            // A rollover since the aliases were read has made another index writable. None can follow once no index is.
+            TreeSet<String> known = ElasticsearchClusterState.indicesOf(settings.aliases(), aliases);
+            aliases = client.request(settings.address(), "GET", path, "", deadline);
+            if (known.containsAll(ElasticsearchClusterState.indicesOf(settings.aliases(), aliases))) {
+                return;
+            }
+        }
     }
 
-    private static void setAliasesWritable(
+    private static void setWriteIndices(
             ElasticsearchSettings settings, JsonHttpClient client, JsonNode aliases, boolean writable, long deadline)
             throws HttpClientException {
         ObjectNode request = JsonNodeFactory.instance.objectNode();
@@ -123,13 +124,20 @@ final class ElasticsearchOperations {
         updateClusterState(settings, client, "POST", "/_aliases", request.toString(), description, !writable, deadline);
     }
 
+    /** The indices to which clients write, or would after a promotion, from an {@code _alias} response. */
+    static List<String> writeIndices(List<String> aliasNames, JsonNode aliases) {
+        return aliasNames.stream()
+                .flatMap(alias -> indicesToChange(alias, aliases, true).stream())
+                .toList();
+    }
+
     /**
      * The indices whose {@code is_write_index} must be set to enable or disable writes through an alias; empty if the
      * alias does not exist.
      */
     private static List<String> indicesToChange(String alias, JsonNode aliases, boolean writable) {
         List<String> indices = new ArrayList<>(ElasticsearchClusterState.indicesOf(List.of(alias), aliases));
-        indices.sort(OLDEST_FIRST);
+        indices.sort(IndexNames.OLDEST_FIRST);
         // Skip indices whose flag is already false: an archived index may be read-only, and would fail the entire
         // request.
         List<String> writeIndices = indices.stream()
@@ -145,20 +153,12 @@ final class ElasticsearchOperations {
     }
 
     /**
-     * The sort key that orders index names numerically: a rollover of {@code orders-1} creates {@code orders-000002}.
-     */
-    private static String numericSortKey(String index) {
-        return NUMBER.matcher(index)
-                .replaceAll(number -> "0".repeat(MAX_NAME_BYTES - number.group().length()) + number.group());
-    }
-
-    /**
      * Sends and logs a cluster state update.
      *
      * @param description the change, for the log
      * @param requireAck true if every node must acknowledge the change in time
      */
-    private static void updateClusterState(
+    static void updateClusterState(
             ElasticsearchSettings settings,
             JsonHttpClient client,
             String method,
@@ -400,24 +400,37 @@ final class ElasticsearchOperations {
                 clearReadOnly(operation, deadline);
             }
             awaitApplied(request.targetPosition(), deadline);
-            if (!leaseValid.getAsBoolean()) {
-                throw new EngineException(
-                        "writes stay disabled: the lease for epoch " + request.epoch() + " has expired");
-            }
-            JsonNode aliases = probe.aliases();
-            if (aliases == null) {
-                setAliasesWritable(settings, client, true, deadline);
-            } else {
-                // All clients wait for this one request.
-                setAliasesWritable(settings, client, aliases, true, deadline);
-            }
+            enableWrites(request, leaseValid, deadline);
         } catch (HttpClientException e) {
             throw new EngineException(operation + ": " + e.getMessage(), e);
         } finally {
             probe.monitor().writability().endEnablingWrites();
         }
-        housekeeper.stopComparison();
         probe.setSource(null, true);
+    }
+
+    private void enableWrites(PromoteRequest request, BooleanSupplier leaseValid, long deadline)
+            throws EngineException, HttpClientException {
+        Lock rolloverLock = housekeeper.rolloverLock();
+        while (!rolloverLock.tryLock()) {
+            if (System.nanoTime() - deadline >= 0) {
+                throw new EngineException(
+                        "enabling writes: a rollover of the old primary is still being repeated here");
+            }
+            LockSupport.parkNanos(POLL_NANOS);
+        }
+        try {
+            JsonNode aliases = client.request(
+                    settings.address(), "GET", ElasticsearchHousekeeper.aliasPath(settings), "", deadline);
+            if (!leaseValid.getAsBoolean()) {
+                throw new EngineException(
+                        "writes stay disabled: the lease for epoch " + request.epoch() + " has expired");
+            }
+            setWriteIndices(settings, client, aliases, true, deadline);
+            housekeeper.stopComparison();
+        } finally {
+            rolloverLock.unlock();
+        }
     }
 
     /** Removes the stored difference from a cluster that an operator has promoted despite it. */

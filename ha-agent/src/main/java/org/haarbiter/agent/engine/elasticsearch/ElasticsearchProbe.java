@@ -359,7 +359,7 @@ final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodePro
                             ? "its shards have not started yet"
                             : "its agent is storing the cluster's incarnation";
         } else {
-            List<Problem> rejections = rejections(clusterState, servedIndices, writable);
+            List<Problem> rejections = rejections(clusterState, aliasResponse, writable);
             List<String> causes = new ArrayList<>(describeUnassigned(shardsOnHold ? 0 : missing));
             // Under the arbiter's own block, neither Elasticsearch nor an operator can remove the other blocks, so the
             // cluster must be allowed to rejoin first.
@@ -419,9 +419,8 @@ final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodePro
     }
 
     /** The reasons why indices reject writes, other than missing shards and the agents' own write block. */
-    private List<Problem> rejections(
-            ElasticsearchClusterState clusterState, TreeSet<String> servedIndices, boolean writable) {
-        TreeSet<String> managedIndices = new TreeSet<>(servedIndices);
+    private List<Problem> rejections(ElasticsearchClusterState clusterState, JsonNode aliasResponse, boolean writable) {
+        TreeSet<String> managedIndices = ElasticsearchClusterState.indicesOf(settings.aliases(), aliasResponse);
         managedIndices.add(settings.checkpointIndex());
         List<Problem> rejections = new ArrayList<>();
         if (!clusterState.otherWriteBlock().isEmpty()) {
@@ -438,7 +437,12 @@ final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodePro
                             + (writable ? " Meanwhile hactl promote can move the clients to another cluster." : "")));
         }
         clusterState.blockedIndices().forEach((index, block) -> {
-            if (managedIndices.contains(index)) {
+            // Lifecycle management blocks writes to the indices that it has rolled over.
+            if (managedIndices.contains(index)
+                    && (index.equals(settings.checkpointIndex())
+                            || clusterState.unreadableIndices().contains(index)
+                            || ElasticsearchOperations.writeIndices(settings.aliases(), aliasResponse)
+                                    .contains(index))) {
                 rejections.add(Problem.warning(
                         ProblemCode.ES_INDEX_BLOCKED,
                         "Index " + index + " has a block: " + block + ".",

@@ -43,7 +43,7 @@ public record ElasticsearchSettings(
         implements EngineSettings {
 
     /** Elasticsearch's naming rule, excluding characters that need escaping in a URL or in JSON. */
-    private static final Pattern INDEX_NAME = Pattern.compile("[a-z0-9][a-z0-9._-]{0,254}");
+    static final Pattern INDEX_NAME = Pattern.compile("[a-z0-9][a-z0-9._-]{0,254}");
 
     /** The minimum default probe timeout for a JVM, whose GC pauses exceed the timeout for other servers. */
     private static final int MIN_JVM_PROBE_TIMEOUT_MILLIS = 1_500;

@@ -1,7 +1,6 @@
 package org.haarbiter.agent.engine.elasticsearch;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -10,6 +9,7 @@ import java.util.TreeSet;
 import org.haarbiter.common.http.HttpClientException;
 import org.haarbiter.common.http.JsonHttpClient;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.IndexNames;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -34,29 +34,29 @@ final class IndexComparison {
     /** The definitions that dynamic mapping produces by default. */
     private static final Set<String> DYNAMIC = Set.of("object", "long", "float", "boolean", "date", "text");
 
-    /** An index behind the aliases. Elasticsearch increments {@code mappingVersion} with each change of the mapping. */
-    private record Index(String uuid, long mappingVersion, JsonNode aliases) {}
-
-    /** The indices of one cluster, by name, as of the cluster state {@code stateUuid}. */
-    private record Indices(String stateUuid, TreeMap<String, Index> byName) {}
+    /** The indices of one cluster, by {@linkplain IndexNames#original original name}, as of the cluster state {@code stateUuid}. */
+    private record Indices(String stateUuid, TreeMap<String, AliasedIndex> byName) {}
 
     /**
      * The fields of {@code primaryIndex} not yet found in this cluster, as definitions by path. {@code conflicts} are
      * those that the local index maps differently.
      */
-    private record Missing(Index primaryIndex, TreeMap<String, String> fields, TreeSet<String> conflicts) {}
+    private record Missing(AliasedIndex primaryIndex, TreeMap<String, String> fields, TreeSet<String> conflicts) {}
 
     private final ElasticsearchSettings settings;
     private final JsonHttpClient client;
     private final HostPort primary;
     private final TreeMap<String, Missing> missing = new TreeMap<>();
-    private final TreeSet<String> recreated = new TreeSet<>();
+
+    /** The indices whose documents must be compared again, each with the reason as a predicate of its name. */
+    private final TreeMap<String, String> unverified = new TreeMap<>();
+
     private final TreeSet<String> tooLarge = new TreeSet<>();
 
-    /** The last known UUID on each cluster of every index that the primary has. */
-    private final TreeMap<String, String> localUuids = new TreeMap<>();
+    /** The last known state on each cluster of every index that the primary has. */
+    private final TreeMap<String, AliasedIndex> lastLocal = new TreeMap<>();
 
-    private final TreeMap<String, String> primaryUuids = new TreeMap<>();
+    private final TreeMap<String, AliasedIndex> lastPrimary = new TreeMap<>();
     private Indices localIndices = new Indices("", new TreeMap<>());
     private Indices primaryIndices = new Indices("", new TreeMap<>());
 
@@ -77,16 +77,18 @@ final class IndexComparison {
         }
         primaryIndices = current;
         for (Set<String> names :
-                List.of(missing.keySet(), localUuids.keySet(), primaryUuids.keySet(), recreated, tooLarge)) {
+                List.of(missing.keySet(), lastLocal.keySet(), lastPrimary.keySet(), unverified.keySet(), tooLarge)) {
             names.retainAll(current.byName().keySet());
         }
-        recordUuids(current, primaryUuids);
-        for (Map.Entry<String, Index> index : current.byName().descendingMap().entrySet()) {
+        detectRecreated(current, lastPrimary);
+        for (Map.Entry<String, AliasedIndex> index :
+                current.byName().descendingMap().entrySet()) {
             Missing known = missing.get(index.getKey());
             if ((known == null || !known.primaryIndex().equals(index.getValue()))
                     && missingFieldCount() < MAX_MISSING_FIELDS) {
                 tooLarge.remove(index.getKey());
-                TreeMap<String, String> fields = fields(primary, index.getKey());
+                TreeMap<String, String> fields =
+                        fields(primary, index.getValue().name());
                 missing.put(
                         index.getKey(),
                         new Missing(index.getValue(), fields == null ? new TreeMap<>() : fields, new TreeSet<>()));
@@ -100,16 +102,15 @@ final class IndexComparison {
     /** Reads what has changed on this cluster. */
     void readLocal() throws HttpClientException {
         localIndices = read(settings.address(), localIndices);
-        recordUuids(localIndices, localUuids);
+        detectRecreated(localIndices, lastLocal);
         if (!changed) {
             return;
         }
-        List<String> names = new ArrayList<>(localIndices.byName().keySet());
-        names.sort(ElasticsearchOperations.OLDEST_FIRST);
-        for (int i = 0; i < names.size(); i++) {
-            for (int mappedIn : new int[] {i, i - 1, i + 1}) {
-                if (mappedIn >= 0 && mappedIn < names.size()) {
-                    removeMapped(names.get(i), names.get(mappedIn));
+        for (String index : localIndices.byName().keySet()) {
+            removeMapped(index, index);
+            for (String other : localIndices.byName().descendingKeySet()) {
+                if (!other.equals(index) && lacksDynamicField(index)) {
+                    removeMapped(index, other);
                 }
             }
         }
@@ -118,9 +119,12 @@ final class IndexComparison {
 
     /** The first difference, as a clause that names the index; empty if there is none. */
     String difference() {
-        for (Map.Entry<String, Index> index : primaryIndices.byName().entrySet()) {
+        for (Map.Entry<String, AliasedIndex> index : primaryIndices.byName().entrySet()) {
             String name = index.getKey();
-            Index local = localIndices.byName().get(name);
+            AliasedIndex local = localIndices.byName().get(name);
+            if (hasExpiredHere(index.getValue())) {
+                continue;
+            }
             if (local == null) {
                 return "index " + name + " is missing behind " + settings.aliases();
             }
@@ -145,19 +149,66 @@ final class IndexComparison {
                 return "index " + name + " does not map field " + field.getKey() + " as " + field.getValue();
             }
         }
-        return recreated.isEmpty()
+        Map.Entry<String, String> first = unverified.firstEntry();
+        return first == null
                 ? ""
-                : "index " + recreated.first() + " was deleted and created again, and its documents do not match yet";
+                : "index " + first.getKey() + " " + first.getValue() + ", and its documents do not match yet";
     }
 
-    /** The indices that were deleted and created again on either cluster. Each is a difference until {@link #markVerified}. */
-    List<String> recreated() {
-        return List.copyOf(recreated);
+    /** The primary's indices behind the alias, oldest first. */
+    List<AliasedIndex> primaryIndices(String alias) {
+        return AliasedIndex.behind(alias, primaryIndices.byName().values());
     }
 
-    /** Records that the documents of a recreated index match the primary's. */
-    void markVerified(String index) {
-        recreated.remove(index);
+    /** This cluster's indices behind the alias, oldest first. */
+    List<AliasedIndex> localIndices(String alias) {
+        return AliasedIndex.behind(alias, localIndices.byName().values());
+    }
+
+    /** The names of the primary's indices that this cluster lacks. */
+    List<String> missingIndices() {
+        return primaryIndices.byName().entrySet().stream()
+                .filter(index ->
+                        !localIndices.byName().containsKey(index.getKey()) && !hasExpiredHere(index.getValue()))
+                .map(Map.Entry::getKey)
+                .toList();
+    }
+
+    /** True if this cluster's lifecycle management seems to have deleted the primary's index. Each cluster does that at another time. */
+    boolean hasExpiredHere(AliasedIndex index) {
+        return index.managed()
+                && !index.aliases().path(aliasOf(index)).path("is_write_index").asBoolean()
+                && localIndices(aliasOf(index)).stream()
+                        .findFirst()
+                        .filter(index::isOlderThan)
+                        .isPresent();
+    }
+
+    private String aliasOf(AliasedIndex index) {
+        return settings.aliases().stream()
+                .filter(index.aliases()::has)
+                .findFirst()
+                .orElseThrow();
+    }
+
+    /** True if this cluster has had the primary's index, which it lacks now. */
+    boolean wasDeletedHere(AliasedIndex index) {
+        return lastLocal.containsKey(IndexNames.original(index.name()));
+    }
+
+    /** Makes the primary's index a difference until {@link #markVerified}. */
+    void requireMatchingDocuments(AliasedIndex index) {
+        unverified.put(IndexNames.original(index.name()), "was added without a rollover");
+    }
+
+    /** True if an index was created in a way that may have left it without its documents. It is a difference until {@link #markVerified}. */
+    boolean needsVerification() {
+        return !unverified.isEmpty();
+    }
+
+    /** Records that the documents match the primary's. */
+    void markVerified() {
+        unverified.clear();
     }
 
     /** The indices whose mappings exceed the size limit of a response, and are therefore not compared. */
@@ -171,12 +222,14 @@ final class IndexComparison {
                 .sum();
     }
 
-    private void recordUuids(Indices current, TreeMap<String, String> uuids) {
+    private void detectRecreated(Indices current, TreeMap<String, AliasedIndex> last) {
         current.byName().forEach((name, index) -> {
             if (!index.uuid().isEmpty() && primaryIndices.byName().containsKey(name)) {
-                String before = uuids.put(name, index.uuid());
-                if (before != null && !before.equals(index.uuid())) {
-                    recreated.add(name);
+                AliasedIndex before = last.put(name, index);
+                if (before != null
+                        && before.name().equals(index.name())
+                        && !before.uuid().equals(index.uuid())) {
+                    unverified.put(name, "was deleted and created again");
                     missing.remove(name);
                 }
             }
@@ -185,15 +238,16 @@ final class IndexComparison {
 
     /**
      * Removes from the missing fields of {@code index} those that the local index {@code mappedIn} has. Two clusters never roll over
-     * at the same moment, so a dynamic field may land in the neighbouring index here, and would otherwise be missing forever.
+     * at the same moment, so a dynamic field may land in another index here, and would otherwise be missing forever.
      */
     private void removeMapped(String index, String mappedIn) throws HttpClientException {
         Missing known = missing.get(index);
+        AliasedIndex localIndex = localIndices.byName().get(mappedIn);
         if (known == null || known.fields().isEmpty()) {
             return;
         }
         boolean sameIndex = index.equals(mappedIn);
-        TreeMap<String, String> local = fields(settings.address(), mappedIn);
+        TreeMap<String, String> local = fields(settings.address(), localIndex == null ? mappedIn : localIndex.name());
         if (local == null) {
             if (sameIndex) {
                 known.fields().clear();
@@ -211,6 +265,14 @@ final class IndexComparison {
         }
     }
 
+    private boolean lacksDynamicField(String index) {
+        Missing known = missing.get(index);
+        return known != null
+                && known.fields().entrySet().stream()
+                        .anyMatch(field -> DYNAMIC.contains(field.getValue())
+                                || field.getKey().endsWith(".keyword"));
+    }
+
     private static boolean isDynamic(Map.Entry<String, String> field, TreeMap<String, String> mapping) {
         String path = field.getKey();
         return DYNAMIC.contains(field.getValue())
@@ -225,19 +287,13 @@ final class IndexComparison {
             return before;
         }
         JsonNode aliases = get(node, ElasticsearchHousekeeper.aliasPath(settings));
-        JsonNode metadata = metadata(
-                node,
-                String.join(",", settings.aliases()),
-                "metadata.indices.*.mapping_version,metadata.indices.*.settings.index.uuid");
-        TreeMap<String, Index> indices = new TreeMap<>();
+        JsonNode metadata = metadata(node, String.join(",", settings.aliases()), AliasedIndex.METADATA_FILTER);
+        TreeMap<String, AliasedIndex> indices = new TreeMap<>();
         for (String name : ElasticsearchClusterState.indicesOf(settings.aliases(), aliases)) {
-            JsonNode index = metadata.path(name);
             indices.put(
-                    name,
-                    new Index(
-                            index.at("/settings/index/uuid").asText(""),
-                            index.path("mapping_version").asLong(0),
-                            aliases.path(name).path("aliases")));
+                    IndexNames.original(name),
+                    AliasedIndex.of(
+                            name, metadata.path(name), aliases.path(name).path("aliases")));
         }
         indices.remove(settings.checkpointIndex());
         changed |= !indices.equals(before.byName());

@@ -95,8 +95,7 @@ class BackupClusterTest {
     @Test
     void newestIndexBecomesWriteIndex() throws EngineException {
         backup.documents.put("app-writes-000002", 0);
-        // Promotion uses the indexes from the last probe.
-        await(Observation::fullResponse);
+        backup.documents.put("shrink-x-7a-app-writes-0", 0);
         engine.promote(new PromoteRequest(1, "", 0), () -> true, TIMEOUT);
         assertThat(backup.aliasChanges)
                 .singleElement()
@@ -145,7 +144,7 @@ class BackupClusterTest {
     }
 
     @Test
-    void primaryOnlyRolloverBlocksPromotionEvenAfterPrimaryFails() throws EngineException {
+    void missingIndexBlocksPromotionEvenAfterPrimaryFails() throws EngineException {
         followUntilVerified();
         primary.fields.put("app-writes-000002", "{\"city\":{\"type\":\"keyword\"}}");
         primary.documents.put("app-writes-000002", 0);
@@ -202,6 +201,48 @@ class BackupClusterTest {
 
         backup.fields.put("app-writes-000002", dynamic);
         await(observation -> observation.checks().blockers().isEmpty());
+    }
+
+    @Test
+    void drainAlsoDisablesIndexOfConcurrentRollover() throws EngineException {
+        backup.onAliasChange = () -> {
+            backup.aliases.put("app-writes-000002", "{\"is_write_index\":true}");
+            backup.documents.put("app-writes-000002", 0);
+        };
+
+        engine.drain(TIMEOUT);
+
+        assertThat(backup.aliasChanges).hasSize(2).last().asString().contains("app-writes-000002");
+    }
+
+    @Test
+    void writeIndexWithoutRolloverIsCreatedButMustMatch() throws EngineException {
+        followUntilVerified();
+        primary.aliases.put("app-writes-000002", "{\"is_write_index\":true}");
+        primary.documents.put("app-writes-000002", 900);
+
+        awaitMismatch("index app-writes-000002 was added without a rollover");
+        assertThat(backup.changes)
+                .anyMatch(change -> change.matches("/app-writes-000002 .*\"is_write_index\":false.*"));
+
+        backup.documents.put("app-writes-1", 5_900);
+        await(observation -> observation.checks().blockers().isEmpty());
+
+        backup.documents.remove("app-writes-000002");
+        awaitMismatch("index app-writes-000002 is missing");
+        assertThat(backup.documents).as("a deleted index is not replaced").doesNotContainKey("app-writes-000002");
+    }
+
+    @Test
+    void onlyIndexWithLifecyclePolicyMayExpireFirstOnBackup() throws EngineException {
+        primary.documents.put("app-writes-0", 3_000);
+        follow();
+        await(observation -> observation.problems().toString().contains("is missing [app-writes-0]"));
+
+        primary.managed.add("app-writes-0");
+
+        await(observation ->
+                observation.priority() > 0 && observation.checks().blockers().isEmpty());
     }
 
     private void followUntilVerified() throws EngineException {

@@ -10,7 +10,9 @@ import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Function;
 import java.util.stream.Collectors;
@@ -39,6 +41,12 @@ final class FakeElasticsearchCluster implements AutoCloseable {
     /** The {@code properties} of the mapping as JSON, by index; none by default. */
     final Map<String, String> fields = new ConcurrentSkipListMap<>();
 
+    /** The indices that have an ILM policy. */
+    final Set<String> managed = new ConcurrentSkipListSet<>();
+
+    /** Runs before the response to each alias change. */
+    volatile Runnable onAliasChange = () -> {};
+
     volatile String indexUuid = "first";
     volatile String mismatch = "";
     volatile int activePrimaries = 2;
@@ -61,6 +69,9 @@ final class FakeElasticsearchCluster implements AutoCloseable {
                 || exchange.getRequestURI().getPath().equals("/_aliases")) {
             changes.add(exchange.getRequestURI().getPath() + " " + body);
             JsonNode stored = JSON.readTree(body).path("persistent").path(ElasticsearchClusterState.MISMATCH);
+            if (JSON.readTree(body).has("aliases")) {
+                documents.put(exchange.getRequestURI().getPath().substring(1), 0);
+            }
             mismatch = stored.isNull() ? "" : stored.asText(mismatch);
             incarnation = JSON.readTree(body)
                     .path("transient")
@@ -100,6 +111,7 @@ final class FakeElasticsearchCluster implements AutoCloseable {
         }
         if (path.equals("/_aliases")) {
             aliasChanges.add(body);
+            onAliasChange.run();
             return "{\"acknowledged\":true}";
         }
         if (path.contains("/_settings/")) {
@@ -108,7 +120,8 @@ final class FakeElasticsearchCluster implements AutoCloseable {
                     index -> "{\"settings\":{\"index.translog.durability\":\"" + durability.get(index) + "\"}}");
         }
         if (path.endsWith("/_count")) {
-            return "{\"count\":" + documents.get(path.split("/", -1)[1]) + "}";
+            int total = documents.values().stream().mapToInt(count -> count).sum();
+            return "{\"count\":" + documents.getOrDefault(path.split("/", -1)[1], total) + "}";
         }
         return "{}";
     }
@@ -116,7 +129,8 @@ final class FakeElasticsearchCluster implements AutoCloseable {
     private String metadata(String index) {
         String properties = fields.getOrDefault(index, "{}");
         return "{\"mapping_version\":" + properties.hashCode() + ",\"settings\":{\"index\":{\"uuid\":\"" + indexUuid
-                + "\"}},\"mappings\":{\"_doc\":{\"properties\":" + properties + "}}}";
+                + (managed.contains(index) ? "\",\"lifecycle\":{\"name\":\"logs\"}" : "\"")
+                + "}},\"mappings\":{\"_doc\":{\"properties\":" + properties + "}}}";
     }
 
     private static String jsonByIndex(Map<String, ?> indices, Function<String, String> toJson) {

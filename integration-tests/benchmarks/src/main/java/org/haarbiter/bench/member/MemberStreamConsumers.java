@@ -26,7 +26,7 @@ public final class MemberStreamConsumers implements StreamConsumerFactory {
         List<StreamConsumer> consumers = StreamConsumer.start(
                 cluster.name(),
                 Map.of(MemberSettings.STREAM, new StreamTopic(stream)),
-                new SearchCluster(ElasticsearchCluster.STREAM_ALIAS, nodes),
+                new SearchCluster(ElasticsearchCluster.WRITE_ALIAS, nodes),
                 Backfill.none(true),
                 POLL_INTERVAL);
         return () -> consumers.forEach(StreamConsumer::close);
