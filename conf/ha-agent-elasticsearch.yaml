@@ -18,7 +18,7 @@ engine: elasticsearch               # Elasticsearch 8 or newer
 server:
   aliases: [orders]                 # the aliases that clients write to; writable only on the primary cluster
   # checkpoint-index: ha-checkpoint # where the stream's consumer stores its position
-  # credentials-file: /etc/ha-arbiter/agent-credentials.yaml   # 'user:' and 'password:', if security is enabled
+  # credentials-file: /etc/ha-arbiter/agent-credentials.yaml   # 'user:' and 'password:' of the file realm, if security is enabled
   # ca-file: /etc/ha-arbiter/elasticsearch-ca.crt   # for HTTPS: the CA of the nodes' certificates, which must include the host of 'address'
   # probe-timeout-millis: 1500      # a node that does not respond for this long is considered hung
   # election-timeout-millis: 6000   # a cluster without an elected master node for this long is considered hung

@@ -198,6 +198,23 @@ public record Observation(
                 stoppedThreads);
     }
 
+    /** Returns a copy with the given problems. */
+    public Observation withProblems(List<Problem> newProblems) {
+        return new Observation(
+                server,
+                replication,
+                ackStatus,
+                sendsAcks,
+                newProblems,
+                data,
+                priority,
+                node,
+                checks,
+                fullResponse,
+                dropsUnappliedOnRestart,
+                ageNanos);
+    }
+
     /** Returns a copy with the given check results. */
     public Observation withChecks(CheckResults newChecks) {
         return copyWith(priority, newChecks);

@@ -275,6 +275,14 @@ public record MemberReport(
                         && preparation.sourceAddresses().contains(address));
     }
 
+    /** The problem of a server that rejects its agent's login; null if there is none. */
+    public @Nullable Problem loginRejection() {
+        return problems.stream()
+                .filter(problem -> problem.code() == ProblemCode.AGENT_LOGIN_REJECTED)
+                .findFirst()
+                .orElse(null);
+    }
+
     /**
      * Derives the report for the whole cluster from this report by one node's agent.
      *

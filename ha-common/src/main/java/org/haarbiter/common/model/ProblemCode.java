@@ -110,6 +110,7 @@ public enum ProblemCode {
     // Elasticsearch
     ES_ALIAS_MISSING,
     ES_SHARDS_NOT_STARTED,
+    ES_ACCOUNT_NOT_IN_FILE,
     ES_DATA_NOT_VERIFIED,
     ES_INDEX_MISMATCH,
     ES_COMPARISON_FAILING,

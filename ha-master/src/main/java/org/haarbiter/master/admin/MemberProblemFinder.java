@@ -230,6 +230,10 @@ final class MemberProblemFinder {
     private static @Nullable Problem stateProblem(ReceivedReport lastReport, String role) {
         MemberReport report = lastReport.report();
         String detail = Problem.withPeriod(report.detail().isEmpty() ? "" : ": " + report.detail());
+        if (report.state() == ServerState.DEAD && report.loginRejection() != null) {
+            // The state is that of the last process that the agent could identify.
+            return report.loginRejection();
+        }
         return switch (report.state()) {
             case RUNNING -> null;
             case UNKNOWN ->

@@ -2,6 +2,7 @@ package org.haarbiter.testkit;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -59,14 +60,35 @@ public final class ElasticsearchNode implements AutoCloseable {
     ElasticsearchNode(ServerSpec spec, ServerBinaries.Program program) {
         this.spec = spec;
         this.program = program;
-        List<String> command = command(spec, program);
+        List<String> command = command(spec, executable(spec, program));
         // OpenSearch has no launcher process: its start script execs the server.
         this.process = isOpenSearch()
                 ? new ChildProcess(spec.name(), spec.host(), command, log())
                 : ChildProcess.launcher(spec.name(), spec.host(), command, log());
     }
 
-    private static List<String> command(ServerSpec spec, ServerBinaries.Program program) {
+    private static Path executable(ServerSpec spec, ServerBinaries.Program program) {
+        try {
+            return spec.settings().containsAll(ElasticsearchSecurity.SETTINGS)
+                    ? ElasticsearchSecurity.program(
+                            program.path(), spec.workDir().toAbsolutePath().resolveSibling("elasticsearch-home"))
+                    : program.path();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    /** True if the node has {@link ElasticsearchSecurity}. */
+    public boolean hasSecurity() {
+        return spec.settings().containsAll(ElasticsearchSecurity.SETTINGS);
+    }
+
+    /** The directory of the node's configuration files. */
+    public Path configDir() {
+        return directory("config");
+    }
+
+    private static List<String> command(ServerSpec spec, Path executable) {
         Path directory = spec.directory().toAbsolutePath();
         List<String> command = new ArrayList<>();
         if (isRoot()) {
@@ -93,7 +115,7 @@ public final class ElasticsearchNode implements AutoCloseable {
                 "OPENSEARCH_TMPDIR=" + directory.resolve("tmp"),
                 // Keep the launcher's JVM small, because it runs as long as the server.
                 "CLI_JAVA_OPTS=-Xms16m -Xmx32m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC",
-                program.path().toString()));
+                executable.toString()));
         return command;
     }
 
@@ -192,6 +214,9 @@ public final class ElasticsearchNode implements AutoCloseable {
                 config.resolve("jvm.options"),
                 isOpenSearch() ? JVM_OPTIONS.replace("ES_TMPDIR", "OPENSEARCH_TMPDIR") : JVM_OPTIONS);
         write(config.resolve("log4j2.properties"), LOGGING);
+        if (hasSecurity() && !Files.exists(config.resolve("users"))) {
+            ElasticsearchSecurity.writeAccount(config);
+        }
         if (isRoot()) {
             Shell.run(
                     List.of(

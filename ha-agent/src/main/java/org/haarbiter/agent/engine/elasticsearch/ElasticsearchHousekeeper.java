@@ -66,6 +66,9 @@ final class ElasticsearchHousekeeper implements AutoCloseable {
     /** The indices whose write block the agent has set and not yet removed. Confined to the housekeeping thread. */
     private final TreeSet<String> blockedByAgent = new TreeSet<>();
 
+    /** Confined to the housekeeping thread. */
+    private @Nullable Problem accountProblem;
+
     // Confined to the probe thread.
     private long nextCheckNanos = System.nanoTime();
     private long nextDiagnosisNanos = System.nanoTime();
@@ -247,6 +250,7 @@ final class ElasticsearchHousekeeper implements AutoCloseable {
             }
         }
         checkAllocation(found);
+        checkAccount(found);
         Problem expiry = CertificateExpiry.problem(
                 client.certificateExpiry(settings.address()),
                 Instant.now(),
@@ -266,6 +270,18 @@ final class ElasticsearchHousekeeper implements AutoCloseable {
         partitions = readPartitions(found);
         indexStats = readIndexStats(aliases, found);
         problems = List.copyOf(found);
+    }
+
+    /** Keeps the last result while the security index is unavailable, which must not hold up the other checks. */
+    private void checkAccount(List<Problem> found) {
+        try {
+            accountProblem = new AccountCheck(settings, client).run();
+        } catch (HttpClientException e) {
+            LOG.debug("checking the agent's account", e);
+        }
+        if (accountProblem != null) {
+            found.add(accountProblem);
+        }
     }
 
     /**

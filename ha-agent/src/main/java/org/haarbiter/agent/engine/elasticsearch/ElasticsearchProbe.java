@@ -532,7 +532,8 @@ final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodePro
                 ? ProbeException.loginRejected(
                         ServerState.UNKNOWN,
                         "the node denies access to the agent as " + settings.user() + " (" + e.getMessage()
-                                + "): check user, password and privileges (docs/how-to/elasticsearch.md)")
+                                + "): check user, password and privileges. After a restart of all nodes, only an account of the"
+                                + " file realm with a role in roles.yml can log in (docs/how-to/elasticsearch.md)")
                 : ProbeException.rejected(null, "the node returned an error: " + e.getMessage());
     }
 

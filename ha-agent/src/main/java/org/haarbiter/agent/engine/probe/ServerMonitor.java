@@ -1,11 +1,15 @@
 package org.haarbiter.agent.engine.probe;
 
+import java.util.ArrayList;
+import java.util.List;
 import java.util.function.LongSupplier;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.process.CpuActivityMonitor;
 import org.haarbiter.agent.process.WatchedProcess;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerState;
 import org.jspecify.annotations.Nullable;
 
@@ -99,7 +103,7 @@ public final class ServerMonitor<S> {
         Observation observation;
         ProbeException failure = loginFailure;
         if (failure != null && nanoClock.getAsLong() - nextLoginNanos < 0) {
-            observation = lastInState(failure.state(), failure.message());
+            observation = afterRejectedLogin(failure);
         } else {
             try {
                 observation = runProbe(deadlineNanos);
@@ -161,13 +165,40 @@ public final class ServerMonitor<S> {
                 disconnect();
                 loginFailure = e;
                 nextLoginNanos = nanoClock.getAsLong() + LOGIN_RETRY_NANOS;
-                yield lastInState(e.state(), e.message());
+                yield afterRejectedLogin(e);
             }
             case REJECTED -> {
                 stage = Stage.IDLE;
                 yield lastInState(e.state(), e.message());
             }
         };
+    }
+
+    /** Some engines identify a process only after a login, so a restarted server is known only by the exit of its predecessor. */
+    private Observation afterRejectedLogin(ProbeException e) {
+        WatchedProcess process = process();
+        if (process == null || process.pollExit() == null) {
+            return lastInState(e.state(), e.message());
+        }
+        probe.recheckProcess();
+        return exited(
+                "a new process is running, but " + e.message(),
+                Problem.warning(
+                        ProblemCode.AGENT_LOGIN_REJECTED,
+                        Problem.withPeriod(
+                                "The server was restarted and is running, but rejects its agent: " + e.message()),
+                        "Correct the agent's account. Another restart does not help."));
+    }
+
+    /** The last observation of a process that has exited, with what is known about logins now. */
+    private Observation exited(String detail, @Nullable Problem loginProblem) {
+        Observation dead = lastInState(ServerState.DEAD, detail);
+        List<Problem> problems = new ArrayList<>(dead.problems());
+        problems.removeIf(problem -> problem.code() == ProblemCode.AGENT_LOGIN_REJECTED);
+        if (loginProblem != null) {
+            problems.add(loginProblem);
+        }
+        return dead.withProblems(problems);
     }
 
     /** Without a response, the state is derived from the server's process. */
@@ -179,7 +210,7 @@ public final class ServerMonitor<S> {
         String exitReason = process.pollExit();
         if (exitReason != null) {
             probe.recheckProcess();
-            return lastInState(ServerState.DEAD, exitReason);
+            return exited(exitReason, null);
         }
         return switch (e.kind()) {
             case NOT_LISTENING ->

@@ -2,11 +2,15 @@ package org.haarbiter.agent.engine.probe;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.time.Duration;
 import java.util.List;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.process.WatchedProcess;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.polling.Eventually;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -146,6 +150,26 @@ class ServerMonitorTest {
     }
 
     private final FakeServer server = new FakeServer(NEVER_MILLIS);
+
+    @Test
+    void restartedServerThatRejectsLoginIsNotReportedAsOnlyDown() {
+        FakeServer server = new FakeServer(NEVER_MILLIS);
+        server.probe(null);
+        server.process.exitReason = "killed";
+
+        Observation rejected = server.probe(ProbeException.loginRejected(ServerState.UNKNOWN, "wrong password"));
+
+        assertThat(rejected.state()).as("the state of the known process").isEqualTo(ServerState.DEAD);
+        assertThat(rejected.problems())
+                .singleElement()
+                .returns(ProblemCode.AGENT_LOGIN_REJECTED, Problem::code)
+                .asString()
+                .contains("wrong password");
+        Eventually.await("the problem ends with the new process", Duration.ofMinutes(1))
+                .until(() -> server.probe(ProbeException.notListening("refused"))
+                        .problems()
+                        .isEmpty());
+    }
 
     @Test
     void keepsLastStateAndSingleRequestUntilTimeout() {

@@ -8,6 +8,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.stream.Stream;
 import org.haarbiter.common.model.ClusterNode;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.Problem;
@@ -30,7 +31,13 @@ public final class NodeReportAggregator {
      * @param elected whether the node reports for the cluster, unless it is dead
      * @param acceptedTerm the latest master term in which the agent has accepted a goal
      */
-    private record NodeState(ServerState state, String detail, boolean elected, long acceptedTerm, long arrivedNanos) {}
+    private record NodeState(
+            ServerState state,
+            String detail,
+            boolean elected,
+            long acceptedTerm,
+            @Nullable Problem loginRejection,
+            long arrivedNanos) {}
 
     private final TreeMap<String, NodeState> nodes = new TreeMap<>();
     private String clusterId = "";
@@ -60,7 +67,13 @@ public final class NodeReportAggregator {
         }
         nodes.put(
                 node.name(),
-                new NodeState(report.state(), report.detail(), node.elected(), report.acceptedTerm(), arrivedNanos));
+                new NodeState(
+                        report.state(),
+                        report.detail(),
+                        node.elected(),
+                        report.acceptedTerm(),
+                        report.loginRejection(),
+                        arrivedNanos));
         boolean dead = report.state() == ServerState.DEAD;
         if (!dead && node.elected() && (node.term() >= term || !node.cluster().equals(clusterId))) {
             electedNode = node.name();
@@ -95,7 +108,12 @@ public final class NodeReportAggregator {
                             TextSanitizer.truncate(String.join("; ", exitDetails), WireLimits.MAX_TEXT),
                             minAcceptedTerm,
                             Set.of(),
-                            base.problems());
+                            Stream.concat(
+                                            base.problems().stream()
+                                                    .filter(problem ->
+                                                            problem.code() != ProblemCode.AGENT_LOGIN_REJECTED),
+                                            loginRejections(cutoffNanos).limit(1))
+                                    .toList());
         }
         NodeState electedState = freshState(electedNode, cutoffNanos);
         boolean electedAlive =
@@ -156,6 +174,12 @@ public final class NodeReportAggregator {
             }
         });
         return node != null && names.containsAll(node.nodes().keySet()) ? Set.of() : names;
+    }
+
+    private Stream<Problem> loginRejections(long sinceNanos) {
+        return nodes.values().stream()
+                .filter(nodeState -> nodeState.arrivedNanos() >= sinceNanos)
+                .flatMap(nodeState -> Stream.ofNullable(nodeState.loginRejection()));
     }
 
     private @Nullable NodeState freshState(String name, long sinceNanos) {

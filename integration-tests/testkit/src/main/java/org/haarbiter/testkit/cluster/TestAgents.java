@@ -198,6 +198,12 @@ public final class TestAgents {
                         number <= ELECTABLE_CLUSTERS,
                         alias);
         config += String.join("\n", serverSettings).indent(2);
+        if (node.hasSecurity()) {
+            WorkDirectories.writeSecret(
+                    Files.createDirectories(processes.directory(node.name())).resolve("credentials.yaml"),
+                    "user: " + TestAccount.AGENT.user() + "\npassword: " + TestAccount.AGENT.password() + "\n");
+            config += "  credentials-file: credentials.yaml\n";
+        }
         return processes.configure(node.name(), topology.host(node.name()), config);
     }
 

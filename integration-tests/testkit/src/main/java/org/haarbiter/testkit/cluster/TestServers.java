@@ -100,7 +100,8 @@ public final class TestServers {
                             new HostPort(address, PORT),
                             server.serverId(),
                             server.workDir().resolve(server.name()))
-                    .withHost(topology.host(name)));
+                    .withHost(topology.host(name))
+                    .withSettings(server.settings()));
         }
         return new ElasticsearchCluster(server.name(), server.workDir().resolve(server.name()), nodes);
     }

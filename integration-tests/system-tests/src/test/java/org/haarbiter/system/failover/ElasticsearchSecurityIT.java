@@ -1,0 +1,249 @@
+package org.haarbiter.system.failover;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.time.Duration;
+import java.util.List;
+import java.util.function.Predicate;
+import org.haarbiter.common.api.GroupView;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.system.SharedResources;
+import org.haarbiter.testkit.ElasticsearchCluster;
+import org.haarbiter.testkit.ElasticsearchNode;
+import org.haarbiter.testkit.ElasticsearchSecurity;
+import org.haarbiter.testkit.MysqlServer;
+import org.haarbiter.testkit.Polling;
+import org.haarbiter.testkit.TestAccount;
+import org.haarbiter.testkit.WriteWorkload;
+import org.haarbiter.testkit.cluster.ArbiterApi;
+import org.haarbiter.testkit.cluster.TestCluster;
+import org.haarbiter.testkit.cluster.TestClusterSpec;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestMethodOrder;
+import org.junit.jupiter.api.extension.RegisterExtension;
+
+/**
+ * Two Elasticsearch clusters as they are usually run: with security, and with an alias that is rolled over. The agents have the documented
+ * role. Elastic's test build has no ILM, so the test sends the requests that a policy would.
+ */
+@Tag("faults")
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+class ElasticsearchSecurityIT {
+    private static final Duration TIMEOUT = Duration.ofMinutes(3);
+    private static final String ALIAS = ElasticsearchCluster.WRITE_ALIAS;
+    private static final int WRITES = 20;
+
+    private static final String LIFECYCLE = """
+            "index.lifecycle.name": "orders", "index.lifecycle.rollover_alias": "%s\"""".formatted(ALIAS);
+
+    @RegisterExtension
+    static final SharedResources SHARED = new SharedResources("es-security");
+
+    private static TestCluster cluster;
+    private static ElasticsearchCluster north;
+    private static ElasticsearchCluster south;
+    private static WriteWorkload load;
+
+    @BeforeAll
+    static void start() throws Exception {
+        cluster = SHARED.add(TestCluster.open(
+                TestClusterSpec.of(TestClusterSpec.Engine.ELASTICSEARCH, SHARED.workDir(), false)
+                        .withOneMaster()
+                        .withNodes(1)
+                        .withProfile(TestClusterSpec.LONG_LEASE_PROFILE + ", probe-timeout-millis: 8000"),
+                MysqlServer::new,
+                ElasticsearchSecurity.SETTINGS));
+        north = (ElasticsearchCluster) cluster.database("elasticsearch-1");
+        south = (ElasticsearchCluster) cluster.database("elasticsearch-2");
+        assertThat(problems(awaitRecovered(), north))
+                .map(Problem::code)
+                .doesNotContain(ProblemCode.ES_ACCOUNT_NOT_IN_FILE, ProblemCode.MISSING_PRIVILEGES);
+        load = SHARED.add(WriteWorkload.start(
+                cluster.dns().writeTarget(),
+                WriteWorkload.Config.of(1, WRITES)
+                        .withLongTimeouts()
+                        .withClient(cluster.servers().dataClient())));
+        awaitWrites();
+    }
+
+    @Test
+    @Order(1)
+    void backupFollowsRollover() throws IOException {
+        for (ElasticsearchCluster each : List.of(north, south)) {
+            request(each, "PUT", "/app-writes-1/_settings", "{" + LIFECYCLE + "}");
+        }
+
+        rollOver(north);
+
+        awaitFollowed(south, "app-writes-1", "app-writes-000002");
+        JsonNode created = request(south, "GET", "/app-writes-000002", "").path("app-writes-000002");
+        assertThat(created.at("/settings/index/gc_deletes").asText()).isEqualTo("1d");
+        assertThat(created.at("/settings/index/lifecycle/name").asText()).isEqualTo("orders");
+        assertThat(created.at("/mappings/properties/city/type").asText()).isEqualTo("keyword");
+        assertThat(node(south).request("PUT", "/" + ALIAS + "/_doc/stray", "{}").toString())
+                .contains("no write index");
+        awaitRecovered();
+    }
+
+    @Test
+    @Order(2)
+    void blockedAndShrunkIndicesKeepBackupEligible() throws IOException {
+        for (ElasticsearchCluster each : List.of(north, south)) {
+            request(each, "PUT", "/app-writes-1/_block/write", "");
+        }
+        request(
+                south,
+                "POST",
+                "/app-writes-1/_shrink/shrink-a1b2-app-writes-1",
+                "{\"settings\": {\"index.number_of_replicas\": 0}}");
+        south.awaitGreen(TIMEOUT);
+        request(south, "POST", "/_aliases", """
+                {"actions": [{"remove_index": {"index": "app-writes-1"}},
+                  {"add": {"index": "shrink-a1b2-app-writes-1", "alias": "%s", "is_write_index": false}}]}""".formatted(ALIAS));
+
+        // A new agent compares the documents again.
+        cluster.agents().restart(node(south).name(), List.of());
+        Polling.await("the new agent has compared the clusters", TIMEOUT)
+                .until(() -> Files.readString(cluster.agents()
+                                        .configFile(node(south).name())
+                                        .resolveSibling("log"))
+                                .split("matches the primary at", -1)
+                                .length
+                        > 2);
+        awaitRecovered();
+    }
+
+    @Test
+    @Order(3)
+    void accountAndRoleInSecurityIndexAreReported() throws IOException {
+        request(north, "PUT", "/_security/role/from_api", """
+                {"cluster": ["all"], "indices": [{"names": ["*"], "privileges": ["all"]}]}""");
+        request(north, "PUT", "/_security/user/" + TestAccount.AGENT.user(), """
+                {"password": "%s", "roles": ["from_api"]}""".formatted(
+                        TestAccount.AGENT.password()));
+
+        Files.writeString(
+                node(north).configDir().resolve("users_roles"), "from_api:" + TestAccount.AGENT.user() + "\n");
+        awaitProblem(north, ProblemCode.ES_ACCOUNT_NOT_IN_FILE, "its role from_api");
+
+        Files.writeString(node(north).configDir().resolve("users"), "");
+        awaitProblem(north, ProblemCode.ES_ACCOUNT_NOT_IN_FILE, "native realm");
+    }
+
+    @Test
+    @Order(4)
+    void failoverPromotesNewestIndex() throws IOException {
+        north.kill9();
+        await(
+                "has failed over",
+                group -> group.primary().equals(south.name()) && group.phase().equals("steady"));
+        awaitWrites();
+
+        assertThat(load.findLostWrites(south)).isEmpty();
+        rollOver(south);
+        assertThat(request(south, "GET", "/_alias/" + ALIAS, "")
+                        .at("/app-writes-000003/aliases/" + ALIAS + "/is_write_index")
+                        .asBoolean())
+                .isTrue();
+    }
+
+    @Test
+    @Order(5)
+    void restartedClusterStaysFencedUntilItsAgentCanLogIn() throws IOException {
+        north.restart();
+
+        GroupView lockedOut = awaitProblem(north, ProblemCode.AGENT_LOGIN_REJECTED, "file realm");
+        assertThat(problems(lockedOut, north)).map(Problem::code).doesNotContain(ProblemCode.SERVER_DOWN);
+        assertThat(node(north)
+                        .request("PUT", "/" + ALIAS + "/_doc/stray?timeout=100ms", "{}")
+                        .isSuccess())
+                .isFalse();
+
+        ElasticsearchSecurity.writeAccount(node(north).configDir());
+        awaitRecovered();
+        awaitFollowed(north, "app-writes-000002", "app-writes-000003");
+        assertThat(node(north).request("PUT", "/" + ALIAS + "/_doc/stray", "{}").toString())
+                .contains("no write index");
+    }
+
+    @Test
+    @Order(6)
+    void switchesBackAfterBothRollovers() throws IOException {
+        cluster.switchOver(north.name(), "failback");
+        await(
+                "has switched back",
+                group -> group.primary().equals(north.name()) && group.phase().equals("steady"));
+        awaitWrites();
+
+        assertThat(load.findLostWrites(north)).isEmpty();
+        assertThat(node(south).request("PUT", "/" + ALIAS + "/_doc/stray", "{}").isSuccess())
+                .isFalse();
+    }
+
+    private static void rollOver(ElasticsearchCluster primary) throws IOException {
+        request(primary, "POST", "/" + ALIAS + "/_rollover", """
+                {"settings": {"number_of_replicas": 0, "gc_deletes": "1d", %s},
+                 "mappings": {"properties": {"n": {"type": "long"}, "city": {"type": "keyword"}}}}""".formatted(LIFECYCLE));
+    }
+
+    /** Waits until the backup's ILM could continue with the previous index, and the consumer writes to the new one. */
+    private static void awaitFollowed(ElasticsearchCluster backup, String previous, String index) {
+        Polling.await(backup.name() + " has followed the rollover to " + index, TIMEOUT)
+                .pollInterval(Duration.ofMillis(200))
+                .until(() -> request(backup, "GET", "/" + previous + "/_settings", "")
+                                .at("/" + previous + "/settings/index/lifecycle/indexing_complete")
+                                .asBoolean()
+                        && node(backup)
+                                        .request("GET", "/" + index + "/_count", "")
+                                        .body()
+                                        .path("count")
+                                        .asInt()
+                                > 0);
+    }
+
+    private static void awaitWrites() {
+        load.awaitAcknowledged(load.history().ids().size() + WRITES, TIMEOUT);
+    }
+
+    private static GroupView awaitRecovered() {
+        return await("has recovered", group -> ArbiterApi.isRecovered(group, 2));
+    }
+
+    private static GroupView awaitProblem(ElasticsearchCluster member, ProblemCode code, String text) {
+        return await(
+                "reports " + code + " with '" + text + "'",
+                group -> problems(group, member).stream()
+                        .anyMatch(problem ->
+                                problem.code() == code && problem.message().contains(text)));
+    }
+
+    private static GroupView await(String description, Predicate<GroupView> condition) {
+        return cluster.api().await(TestCluster.GROUP, description, TIMEOUT, condition);
+    }
+
+    private static List<Problem> problems(GroupView group, ElasticsearchCluster member) {
+        return group.members().stream()
+                .filter(view -> view.name().equals(member.name()))
+                .flatMap(view -> view.problems().stream())
+                .toList();
+    }
+
+    private static ElasticsearchNode node(ElasticsearchCluster member) {
+        return member.nodes().get(0);
+    }
+
+    private static JsonNode request(ElasticsearchCluster member, String method, String path, String body)
+            throws IOException {
+        ElasticsearchNode.Response response = node(member).request(method, path, body);
+        assertThat(response.isSuccess()).as("%s %s: %s", method, path, response).isTrue();
+        return response.body();
+    }
+}
