@@ -2,7 +2,6 @@ package org.haarbiter.master.core.observed;
 
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
 import org.haarbiter.common.model.position.Position;
 import org.jspecify.annotations.Nullable;
 
@@ -67,7 +66,7 @@ public final class PositionHistory {
 
     /** Records the primary's latest {@link org.haarbiter.common.model.ServerStatus#pausedMillis}. */
     public void setPausedMillis(long millis) {
-        pausedNanos = TimeUnit.MILLISECONDS.toNanos(millis);
+        pausedNanos = Nanos.ofMillis(Math.min(millis, Integer.MAX_VALUE));
     }
 
     /** For how long since its last position the primary is known to have executed no write. No replica falls behind meanwhile. */
