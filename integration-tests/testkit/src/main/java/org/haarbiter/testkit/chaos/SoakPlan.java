@@ -106,7 +106,8 @@ final class SoakPlan {
                     Violation.Kind.LOST,
                     cost.lostWrites() + " acknowledged writes are lost, which this fault must not cause"));
         }
-        if (cost.rebuilt()) {
+        // Only a full resync removes the writes that a replaced Redis primary has in excess.
+        if (cost.rebuilt() && !mayLoseWrites) {
             violations.add(new Violation(Violation.Kind.REBUILT, "a member was rebuilt"));
         }
         if (crash && cost.outageMillis() > MAX_CRASH_OUTAGE_MILLIS) {

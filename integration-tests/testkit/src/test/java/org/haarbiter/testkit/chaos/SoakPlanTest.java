@@ -26,7 +26,8 @@ class SoakPlanTest {
     @CsvSource({
         "false, pause:primary@0+9,   9000, 0, false, false, []",
         "false, pause:primary@0+9,    400, 1, false, false, [LOST]",
-        "true,  pause:primary@0+9,   2500, 1, false, false, []",
+        "true,  pause:primary@0+9,   2500, 1, true,  false, []",
+        "true,  pause:primary@0+1,   1000, 0, true,  false, [REBUILT]",
         "true,  pause:primary@0+1.9, 1900, 1, false, false, [LOST]",
         "true,  pause:replica1@0+9,    50, 1, false, false, [LOST]",
         "false, hang:primary@0+1,     400, 0, true,  false, [REBUILT]",
