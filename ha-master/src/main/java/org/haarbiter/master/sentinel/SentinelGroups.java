@@ -8,7 +8,6 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.BiConsumer;
 import java.util.stream.Stream;
-import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.time.Ticker;
 import org.haarbiter.master.core.Arbiter;
@@ -29,23 +28,24 @@ public final class SentinelGroups implements SentinelCommandHandler.GroupSource 
      */
     private static final long EVALUATION_NANOS = 1_000_000_000;
 
-    /** The channel that clients listen to for a new primary. */
-    static final String SWITCH_CHANNEL = "+switch-master";
+    /** The members' reports at a tick. Their age counts from that tick, so that a replica's flags never change without an event. */
+    private record Tick(Map<String, SortedMap<String, ReceivedReport>> reports, long nanos) {
+        SortedMap<String, ReceivedReport> reportsOf(String group) {
+            return reports.getOrDefault(group, Collections.emptySortedMap());
+        }
+    }
 
     private final long heartbeatTimeoutNanos;
     private final Ticker ticker;
-    private final BiConsumer<String, String> events;
+    private final SentinelEvents events;
     private volatile ClusterState state = ClusterState.empty();
-    private volatile Map<String, SortedMap<String, ReceivedReport>> reports = Map.of();
+    private volatile Tick lastTick = new Tick(Map.of(), 0);
     private volatile Map<String, String> failoverBlockers = Map.of();
 
     /** The groups whose agents report Redis servers, as of the last evaluation. Confined to the decision thread. */
     private List<String> reportingGroups = List.of();
 
     private long evaluatedNanos = Long.MIN_VALUE / 2;
-
-    /** The last announced primary address of each group. Confined to the decision thread. */
-    private final TreeMap<String, HostPort> announcedPrimaries = new TreeMap<>();
 
     /**
      * Starts without any groups.
@@ -55,7 +55,7 @@ public final class SentinelGroups implements SentinelCommandHandler.GroupSource 
     public SentinelGroups(long heartbeatTimeoutNanos, Ticker ticker, BiConsumer<String, String> events) {
         this.heartbeatTimeoutNanos = heartbeatTimeoutNanos;
         this.ticker = ticker;
-        this.events = events;
+        this.events = new SentinelEvents(events);
     }
 
     /** Updates the state after a new entry, or during log replay after a restart. */
@@ -77,19 +77,10 @@ public final class SentinelGroups implements SentinelCommandHandler.GroupSource 
         if (group.phase() instanceof Phase.Sealing || group.phase() instanceof Phase.Promoting) {
             return;
         }
-        announcePrimary(group.name(), group.clientAddressOf(group.primary()));
+        events.announcePrimary(group.name(), group.clientAddressOf(group.primary()));
     }
 
-    private void announcePrimary(String name, HostPort current) {
-        HostPort previous = announcedPrimaries.put(name, current);
-        if (previous != null && !previous.equals(current)) {
-            events.accept(
-                    SWITCH_CHANNEL,
-                    name + " " + previous.host() + " " + previous.port() + " " + current.host() + " " + current.port());
-        }
-    }
-
-    /** Refreshes the members' heartbeats and the groups' readiness, at a tick of the loop. */
+    /** Refreshes the members' heartbeats and the groups' readiness, and publishes the changes, at a tick of the loop. */
     public void tick(Arbiter arbiter, long nowNanos, long timestampMillis) {
         TreeMap<String, SortedMap<String, ReceivedReport>> newReports = new TreeMap<>();
         boolean evaluate = nowNanos - evaluatedNanos >= EVALUATION_NANOS;
@@ -115,20 +106,28 @@ public final class SentinelGroups implements SentinelCommandHandler.GroupSource 
                 .filter(name -> arbiter.state().group(name) == null)
                 .toList();
         observed.forEach(name -> newReports.put(name, arbiter.reportsOfKnownMembers(name, nowNanos)));
-        reports = newReports;
+        lastTick = new Tick(newReports, nowNanos);
         failoverBlockers = newBlockers;
-        for (String name : observed) {
-            SentinelGroup group = get(name);
-            if (group != null) {
-                announcePrimary(name, group.primary());
-            }
+        newReports.keySet().forEach(this::announce);
+    }
+
+    private void announce(String name) {
+        Group adopted = state.group(name);
+        SentinelGroup group = get(name);
+        // As with Sentinel, the new primary's replicas are announced after the switch.
+        if (group == null || (adopted != null && adopted.phase() instanceof Phase.Promoting)) {
+            return;
         }
+        if (adopted == null) {
+            events.announcePrimary(name, group.primary());
+        }
+        events.announceMembers(group);
     }
 
     @Override
     public SortedMap<String, SentinelGroup> all() {
         TreeMap<String, SentinelGroup> all = new TreeMap<>();
-        Stream.concat(state.groups().keySet().stream(), reports.keySet().stream())
+        Stream.concat(state.groups().keySet().stream(), lastTick.reports().keySet().stream())
                 .distinct()
                 .map(this::get)
                 .filter(Objects::nonNull)
@@ -140,21 +139,18 @@ public final class SentinelGroups implements SentinelCommandHandler.GroupSource 
     public @Nullable SentinelGroup get(String name) {
         Group group = state.group(name);
         if (group == null) {
-            return SentinelGroup.observed(
-                    name,
-                    reports.getOrDefault(name, Collections.emptySortedMap()),
-                    heartbeatTimeoutNanos,
-                    ticker.nanos());
+            return SentinelGroup.observed(name, lastTick.reportsOf(name), heartbeatTimeoutNanos, ticker.nanos());
         }
         return SentinelGroup.isMonitored(group) ? toSentinelGroup(group) : null;
     }
 
     private SentinelGroup toSentinelGroup(Group group) {
+        Tick tick = lastTick;
         return SentinelGroup.of(
                 group,
-                reports.getOrDefault(group.name(), Collections.emptySortedMap()),
+                tick.reportsOf(group.name()),
                 failoverBlockers.getOrDefault(group.name(), ""),
                 heartbeatTimeoutNanos,
-                ticker.nanos());
+                tick.nanos());
     }
 }

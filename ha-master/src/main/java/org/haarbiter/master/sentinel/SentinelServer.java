@@ -26,6 +26,7 @@ import java.net.InetSocketAddress;
 import java.util.ArrayDeque;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
@@ -47,7 +48,9 @@ import org.slf4j.LoggerFactory;
  */
 public final class SentinelServer implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(SentinelServer.class);
+    /** All clients share one thread, on which {@link #publish} relies. */
     private static final int THREADS = 1;
+
     private static final int BACKLOG = 512;
 
     /**
@@ -173,11 +176,18 @@ public final class SentinelServer implements AutoCloseable {
 
     /** Sends an event to all its subscribers. Any thread. */
     public void publish(String eventChannel, String message) {
-        for (Channel channel : clients) {
-            Client client = channel.pipeline().get(Client.class);
-            if (client != null) {
-                channel.eventLoop().execute(() -> client.deliver(channel, eventChannel, message));
-            }
+        // One task for all clients: the loss of a site has an event for each group.
+        try {
+            loops.execute(() -> {
+                for (Channel channel : clients) {
+                    Client client = channel.pipeline().get(Client.class);
+                    if (client != null) {
+                        client.deliver(channel, eventChannel, message);
+                    }
+                }
+            });
+        } catch (RejectedExecutionException e) {
+            LOG.debug("sentinel: {} is not published, because the listener is closed", eventChannel, e);
         }
     }
 
