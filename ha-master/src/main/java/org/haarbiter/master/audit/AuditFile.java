@@ -121,9 +121,16 @@ public final class AuditFile implements AutoCloseable {
         }
         StringBuilder lines = new StringBuilder();
         newEvents.forEach(event -> lines.append(codec.line(event)).append('\n'));
-        try (FileChannel channel =
-                FileChannel.open(file, Set.of(StandardOpenOption.CREATE, StandardOpenOption.WRITE), FILE_PERMISSIONS)) {
+        try (FileChannel channel = FileChannel.open(
+                file,
+                Set.of(StandardOpenOption.CREATE, StandardOpenOption.READ, StandardOpenOption.WRITE),
+                FILE_PERMISSIONS)) {
             long end = channel.size();
+            ByteBuffer last = ByteBuffer.allocate(1);
+            if (end > 0 && channel.read(last, end - 1) == 1 && last.get(0) != '\n') {
+                // A power failure has torn the last line. It must not make the next one unreadable.
+                lines.insert(0, '\n');
+            }
             ByteBuffer bytes = ByteBuffer.wrap(lines.toString().getBytes(StandardCharsets.UTF_8));
             try {
                 channel.position(end);

@@ -49,6 +49,18 @@ class AuditFileTest {
     }
 
     @Test
+    void eventOfATornLineIsWrittenAgainOnALineOfItsOwn(@TempDir Path directory) throws IOException {
+        Path file = directory.resolve("audit.jsonl");
+        write(file, 3);
+        List<String> lines = Files.readAllLines(file);
+        Files.writeString(file, lines.get(0) + "\n" + lines.get(1).substring(0, 20) + "\0".repeat(100));
+
+        write(file, 3);
+
+        assertThat(Files.readAllLines(file)).hasSize(4).containsSubsequence(lines);
+    }
+
+    @Test
     void removesWorldReadPermission(@TempDir Path directory) throws IOException {
         Path file = Files.createFile(directory.resolve("audit.jsonl"));
         Path rotated = Files.createFile(directory.resolve("audit.jsonl.1"));
