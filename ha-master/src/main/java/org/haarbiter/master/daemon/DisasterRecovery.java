@@ -92,7 +92,7 @@ final class DisasterRecovery {
             Replay replay = new Replay();
             OfflineLog.LastEntry end = log.read(replay);
             String position = "term " + end.term() + ", index " + end.index();
-            out.println("The log of " + settings.name() + " is intact and ends at " + position + ".");
+            out.println("The log of " + settings.name() + " ends at " + position + ".");
             if (dryRun) {
                 return;
             }

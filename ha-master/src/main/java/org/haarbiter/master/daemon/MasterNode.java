@@ -577,7 +577,7 @@ public final class MasterNode implements AutoCloseable {
                         descriptors.problem(),
                         log.diskProblem(),
                         caProblem(),
-                        log.emptyLogProblem(),
+                        log.logProblem(),
                         backups.problem())
                 .filter(Objects::nonNull)
                 .forEach(problems::add);

@@ -5,14 +5,17 @@ import com.alipay.sofa.jraft.NodeManager;
 import com.alipay.sofa.jraft.Status;
 import com.alipay.sofa.jraft.closure.ReadIndexClosure;
 import com.alipay.sofa.jraft.conf.Configuration;
+import com.alipay.sofa.jraft.core.DefaultJRaftServiceFactory;
 import com.alipay.sofa.jraft.core.NodeImpl;
 import com.alipay.sofa.jraft.entity.LeaderChangeContext;
+import com.alipay.sofa.jraft.entity.LogId;
 import com.alipay.sofa.jraft.entity.PeerId;
 import com.alipay.sofa.jraft.entity.Task;
 import com.alipay.sofa.jraft.error.RaftError;
 import com.alipay.sofa.jraft.option.RaftOptions;
 import com.alipay.sofa.jraft.option.ReadOnlyOption;
 import com.alipay.sofa.jraft.rpc.RaftRpcServerFactory;
+import com.alipay.sofa.jraft.storage.LogStorage;
 import com.alipay.sofa.jraft.util.Utils;
 import com.alipay.sofa.jraft.util.concurrent.DefaultFixedThreadsExecutorGroupFactory;
 import com.alipay.sofa.jraft.util.concurrent.FixedThreadsExecutorGroup;
@@ -103,6 +106,7 @@ public final class JraftNode implements ReplicatedLog {
     private final AtomicReference<@Nullable Transfer> transfer = new AtomicReference<>();
 
     private volatile @Nullable RaftDataDirectory directory;
+    private volatile @Nullable LostEntryGuard lostEntryGuard;
     private volatile @Nullable NodeImpl node;
     private volatile boolean logOpen;
     private volatile @Nullable HostPort leader;
@@ -155,16 +159,18 @@ public final class JraftNode implements ReplicatedLog {
             generations.setGeneration(dataDir.generation());
             dataDir.loadNativeLibrary();
             LogStorageTuning.apply();
+            LostEntryGuard guard = new LostEntryGuard(dataDir.lastEntry(), this::reportFatalError);
+            lostEntryGuard = guard;
             WalRecovery.run(dataDir.log());
             // Register before binding, or an early request from a peer would find no processor.
             RaftRpcServerFactory.addRaftRequestProcessors(transport.server(), requestExecutor, null);
-            transport.server().filterVotes(emptyLogGuard::allowsVote);
+            transport.server().filterVotes(last -> guard.allowsVote(last) && emptyLogGuard.allowsVote(last.getIndex()));
             transport
                     .server()
                     .registerProcessor(new PeerRequestProcessor<>(
                             LastIndexRequest.class, request -> lastIndex(), requestExecutor));
             transport.server().bind();
-            startNode(dataDir);
+            startNode(dataDir, guard);
         } catch (RaftStartException | RuntimeException e) {
             close();
             throw e;
@@ -213,9 +219,14 @@ public final class JraftNode implements ReplicatedLog {
         var unused = timers.schedule(this::pollWhileLogIsEmpty, EMPTY_LOG_POLL_MILLIS, TimeUnit.MILLISECONDS);
     }
 
-    /** The problem of an empty log that keeps this node from voting; null if there is none. Any thread; does not block. */
-    public @Nullable Problem emptyLogProblem() {
-        return leader == null ? emptyLogGuard.problem() : null;
+    /** The problem of an empty or damaged log that restricts this node's votes; null if there is none. Any thread; does not block. */
+    public @Nullable Problem logProblem() {
+        LostEntryGuard guard = lostEntryGuard;
+        if (leader != null || guard == null || !logOpen) {
+            return null;
+        }
+        Problem damage = guard.problem();
+        return damage != null ? damage : emptyLogGuard.problem();
     }
 
     /**
@@ -231,20 +242,40 @@ public final class JraftNode implements ReplicatedLog {
         }
     }
 
-    private void startNode(RaftDataDirectory dataDir) throws RaftStartException {
+    private void startNode(RaftDataDirectory dataDir, LostEntryGuard guard) throws RaftStartException {
         PeerId self = PeerTransport.peerId(settings.self());
         NodeManager.getInstance().addAddress(self.getEndpoint());
         NodeImpl raftNode = new NodeImpl(settings.groupId(), self);
         node = raftNode;
-        if (!SleepingTimerFactory.initNode(() -> raftNode.init(options(dataDir)), () -> nanosUntilElection(raftNode))) {
+        RaftNodeOptions options = options(dataDir, guard);
+        GuardedLogStorage storage = new GuardedLogStorage(dataDir, settings, options.getRaftOptions(), guard);
+        options.setServiceFactory(new DefaultJRaftServiceFactory() {
+            @Override
+            public LogStorage createLogStorage(String uri, RaftOptions raftOptions) {
+                return storage;
+            }
+        });
+        if (!SleepingTimerFactory.initNode(() -> raftNode.init(options), () -> nanosUntilElection(raftNode))) {
+            RaftStartException failure = storage.failure();
+            if (failure != null) {
+                // The storage has closed itself. The library would wait forever for parts of the node that never
+                // started.
+                node = null;
+                NodeManager.getInstance().removeAddress(self.getEndpoint());
+                throw failure;
+            }
             String diskError = dataDir.checkDisk();
             throw new RaftStartException(
                     diskError != null
                             ? diskError
                             : "raft log: the log in " + dataDir
-                                    + " cannot be opened: it is damaged, or a snapshot is unreadable; see the preceding log lines."
-                                    + " Remove this member from the cluster, and add it again with an empty directory",
+                                    + " cannot be opened: it is damaged, or a snapshot is unreadable; see the preceding log lines. "
+                                    + RaftStartException.DAMAGE_REMEDY,
                     null);
+        }
+        Problem damage = guard.problem();
+        if (damage != null) {
+            LOG.warn("raft log: {}", damage.text());
         }
         transport.onNodeInitialized();
         generations.onLogOpened(raftNode.getLastLogIndex() == 0);
@@ -302,7 +333,7 @@ public final class JraftNode implements ReplicatedLog {
         }
     }
 
-    private RaftNodeOptions options(RaftDataDirectory dataDir) {
+    private RaftNodeOptions options(RaftDataDirectory dataDir, LostEntryGuard guard) {
         int electionMillis = settings.electionTimeoutMillis();
         RaftOptions raft = new RaftOptions();
         raft.setSync(true);
@@ -315,7 +346,7 @@ public final class JraftNode implements ReplicatedLog {
         raft.setDisruptorBufferSize(MAX_QUEUED_TASKS);
         raft.setOpenStatistics(false);
 
-        RaftNodeOptions options = new RaftNodeOptions(transport);
+        RaftNodeOptions options = new RaftNodeOptions(transport, guard);
         options.setRaftOptions(raft);
         options.setInitialConf(new Configuration(
                 settings.initialMembers().stream().map(PeerTransport::peerId).toList()));
@@ -661,6 +692,13 @@ public final class JraftNode implements ReplicatedLog {
             NodeManager.getInstance()
                     .removeAddress(PeerTransport.peerId(settings.self()).getEndpoint());
         }
+        LostEntryGuard guard = lostEntryGuard;
+        if (guard != null) {
+            // Its disk may hang.
+            Thread closeThread = DaemonThreads.create("raft-stop", guard::close);
+            closeThread.start();
+            DaemonThreads.join(closeThread, CLOSE_TIMEOUT_MILLIS);
+        }
         transport.close();
         requestExecutor.shutdown();
         appendExecutor.shutdownGracefully();
@@ -781,6 +819,11 @@ public final class JraftNode implements ReplicatedLog {
                 peers.addAll(settings.initialMembers());
             }
             transport.setPeers(peers);
+        }
+
+        @Override
+        public void onSnapshotLoaded(LogId lastIncluded) {
+            Objects.requireNonNull(lostEntryGuard).onStored(lastIncluded);
         }
 
         @Override

@@ -6,6 +6,8 @@ import com.alipay.sofa.jraft.StateMachine;
 import com.alipay.sofa.jraft.Status;
 import com.alipay.sofa.jraft.conf.Configuration;
 import com.alipay.sofa.jraft.entity.LeaderChangeContext;
+import com.alipay.sofa.jraft.entity.LogId;
+import com.alipay.sofa.jraft.entity.RaftOutter;
 import com.alipay.sofa.jraft.error.RaftError;
 import com.alipay.sofa.jraft.error.RaftException;
 import com.alipay.sofa.jraft.storage.snapshot.SnapshotReader;
@@ -37,6 +39,8 @@ final class LogStateMachine implements StateMachine {
         void onStopFollowing();
 
         void onMembersChanged(Configuration members);
+
+        void onSnapshotLoaded(LogId lastIncluded);
 
         /** A snapshot is due. Called repeatedly until a snapshot is saved. */
         void onSnapshotDue();
@@ -117,8 +121,10 @@ final class LogStateMachine implements StateMachine {
     @Override
     public boolean onSnapshotLoad(SnapshotReader reader) {
         try {
-            long lastIndex = reader.load().getLastIncludedIndex();
+            RaftOutter.SnapshotMeta meta = reader.load();
+            long lastIndex = meta.getLastIncludedIndex();
             listener.loadSnapshot(lastIndex, SnapshotFile.read(Path.of(reader.getPath(), SnapshotFile.NAME)));
+            events.onSnapshotLoaded(new LogId(lastIndex, meta.getLastIncludedTerm()));
             LOG.info("snapshot loaded: it includes the log entries up to {}", lastIndex);
             entriesSinceSnapshot = 0;
             return true;

@@ -27,8 +27,7 @@ final class LogStorageTuning {
                         .setMaxOpenFiles(64)
                         .setMaxBackgroundJobs(2)
                         .setMaxTotalWalSize(WAL_BYTES)
-                        // Corruption in the middle of the log affects acknowledged entries and must stop the node. Only
-                        // a torn last record may be dropped; the default drops everything after the corruption.
+                        // WalRecovery has removed the damage that may be dropped. Any other must stop the node.
                         .setWalRecoveryMode(WALRecoveryMode.TolerateCorruptedTailRecords)
                         .setInfoLogLevel(InfoLogLevel.WARN_LEVEL)
                         .setMaxLogFileSize(INFO_LOG_BYTES)

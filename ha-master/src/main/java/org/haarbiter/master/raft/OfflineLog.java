@@ -11,6 +11,7 @@ import com.alipay.sofa.jraft.option.LogStorageOptions;
 import com.alipay.sofa.jraft.option.RaftOptions;
 import com.alipay.sofa.jraft.storage.impl.RocksDBLogStorage;
 import com.alipay.sofa.jraft.storage.io.ProtoBufFile;
+import com.alipay.sofa.jraft.storage.snapshot.Snapshot;
 import com.alipay.sofa.jraft.storage.snapshot.SnapshotReader;
 import com.alipay.sofa.jraft.storage.snapshot.SnapshotWriter;
 import com.alipay.sofa.jraft.storage.snapshot.local.LocalSnapshotStorage;
@@ -162,17 +163,27 @@ public final class OfflineLog implements AutoCloseable {
     }
 
     private LastEntry readSnapshot(Reader reader) throws IOException {
+        RaftOutter.SnapshotMeta meta = snapshotMeta(directory);
+        if (meta == null) {
+            return new LastEntry(0, 0);
+        }
+        Path snapshot = directory.snapshots().resolve(Snapshot.JRAFT_SNAPSHOT_PREFIX + meta.getLastIncludedIndex());
+        reader.onSnapshot(SnapshotFile.read(snapshot.resolve(SnapshotFile.NAME)));
+        return new LastEntry(meta.getLastIncludedTerm(), meta.getLastIncludedIndex());
+    }
+
+    /** The description of the newest snapshot; null if there is none. */
+    static RaftOutter.@Nullable SnapshotMeta snapshotMeta(RaftDataDirectory directory) throws IOException {
         LocalSnapshotStorage storage = openSnapshots(directory.snapshots());
         if (storage.getLastSnapshotIndex() == 0) {
-            return new LastEntry(0, 0);
+            return null;
         }
         try (SnapshotReader snapshot = storage.open()) {
             RaftOutter.SnapshotMeta meta = snapshot == null ? null : snapshot.load();
-            if (snapshot == null || meta == null) {
+            if (meta == null) {
                 throw new IOException("the snapshot in " + directory.snapshots() + " is damaged");
             }
-            reader.onSnapshot(SnapshotFile.read(Path.of(snapshot.getPath(), SnapshotFile.NAME)));
-            return new LastEntry(meta.getLastIncludedTerm(), meta.getLastIncludedIndex());
+            return meta;
         }
     }
 

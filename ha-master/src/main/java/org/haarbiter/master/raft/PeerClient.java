@@ -1,13 +1,16 @@
 package org.haarbiter.master.raft;
 
 import com.alipay.sofa.jraft.ReplicatorGroup;
+import com.alipay.sofa.jraft.entity.LogId;
 import com.alipay.sofa.jraft.error.InvokeTimeoutException;
 import com.alipay.sofa.jraft.error.RemotingException;
 import com.alipay.sofa.jraft.option.RpcOptions;
 import com.alipay.sofa.jraft.rpc.InvokeCallback;
 import com.alipay.sofa.jraft.rpc.InvokeContext;
 import com.alipay.sofa.jraft.rpc.RpcClient;
+import com.alipay.sofa.jraft.rpc.RpcRequests;
 import com.alipay.sofa.jraft.util.Endpoint;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -21,6 +24,7 @@ import org.jspecify.annotations.Nullable;
 final class PeerClient implements RpcClient {
     private @Nullable ReplicatorGroup replicators;
     private @Nullable PeerTransport transport;
+    private @Nullable LostEntryGuard guard;
 
     @Override
     public boolean init(RpcOptions options) {
@@ -28,6 +32,7 @@ final class PeerClient implements RpcClient {
             throw new IllegalArgumentException("options of " + options.getClass() + " (must be RaftNodeOptions)");
         }
         transport = nodeOptions.transport();
+        guard = nodeOptions.guard();
         if (replicators != null) {
             transport.addReplicatorGroup(replicators);
         }
@@ -90,6 +95,12 @@ final class PeerClient implements RpcClient {
             InvokeCallback callback,
             long timeoutMillis)
             throws RemotingException {
+        // A candidate counts its own vote, so it must not get the others.
+        if (request instanceof RpcRequests.RequestVoteRequest vote
+                && !Objects.requireNonNull(guard)
+                        .allowsVote(new LogId(vote.getLastLogIndex(), vote.getLastLogTerm()))) {
+            throw new RemotingException("this master's log has lost entries, so it cannot lead");
+        }
         transport().link(endpoint).call(request, callback, timeoutMillis);
     }
 

@@ -1,5 +1,6 @@
 package org.haarbiter.master.raft;
 
+import com.alipay.sofa.jraft.entity.LogId;
 import com.alipay.sofa.jraft.error.RaftError;
 import com.alipay.sofa.jraft.rpc.Connection;
 import com.alipay.sofa.jraft.rpc.RpcContext;
@@ -37,7 +38,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
-import java.util.function.LongPredicate;
+import java.util.function.Predicate;
 import org.haarbiter.common.protocol.FormatVersion;
 import org.haarbiter.common.protocol.GenerationRequest;
 import org.haarbiter.common.ratelimit.ConnectionLimits;
@@ -85,7 +86,7 @@ final class PeerServer implements RpcServer {
             new DefaultThreadFactory("raft-append-in", true));
 
     private final LeaderContactMonitor leaderContact = new LeaderContactMonitor();
-    private volatile LongPredicate voteFilter = lastLogIndex -> true;
+    private volatile Predicate<LogId> voteFilter = lastEntry -> true;
     private volatile boolean rejecting;
     private volatile @Nullable Channel serverChannel;
 
@@ -163,8 +164,8 @@ final class PeerServer implements RpcServer {
                         TimeUnit.MILLISECONDS);
     }
 
-    /** Denies votes and pre-votes to candidates whose last log index the filter rejects. The filter must not block. */
-    void filterVotes(LongPredicate filter) {
+    /** Denies votes and pre-votes to candidates whose last log entry the filter rejects. The filter must not block. */
+    void filterVotes(Predicate<LogId> filter) {
         voteFilter = filter;
     }
 
@@ -304,7 +305,7 @@ final class PeerServer implements RpcServer {
                 return;
             }
             if (frame.message() instanceof RpcRequests.RequestVoteRequest vote
-                    && !voteFilter.test(vote.getLastLogIndex())) {
+                    && !voteFilter.test(new LogId(vote.getLastLogIndex(), vote.getLastLogTerm()))) {
                 // Term 0 leaves the candidate's term as it is.
                 call.sendResponse(RpcRequests.RequestVoteResponse.newBuilder()
                         .setTerm(0)

@@ -36,6 +36,7 @@ final class RaftDataDirectory implements AutoCloseable {
     private static final String GENERATION = "generation";
     private static final String SUPERSEDED = "superseded";
     private static final String LOG = "log";
+    private static final String LAST_ENTRY = "last-entry";
     private static final String LOCK = "lock";
     private static final String PROBE = "write-probe";
 
@@ -181,6 +182,19 @@ final class RaftDataDirectory implements AutoCloseable {
         return path.resolve(LOG);
     }
 
+    /** The path of the {@link LastEntryFile}, which is created if it is missing. */
+    Path lastEntry() throws RaftStartException {
+        Path file = path.resolve(LAST_ENTRY);
+        try {
+            if (!Files.exists(file)) {
+                writeDurably(LAST_ENTRY, LastEntryFile.initialContent());
+            }
+            return file;
+        } catch (IOException e) {
+            throw unwritable(path, e);
+        }
+    }
+
     Path votes() {
         return path.resolve(VOTES);
     }
@@ -301,7 +315,7 @@ final class RaftDataDirectory implements AutoCloseable {
      */
     @Nullable
     Path archive() throws IOException {
-        List<String> existing = Stream.of(IDENTITY, GENERATION, SUPERSEDED, LOG, VOTES, SNAPSHOTS)
+        List<String> existing = Stream.of(IDENTITY, GENERATION, SUPERSEDED, LAST_ENTRY, LOG, VOTES, SNAPSHOTS)
                 .filter(name -> Files.exists(path.resolve(name)))
                 .toList();
         if (existing.isEmpty()) {
@@ -330,10 +344,14 @@ final class RaftDataDirectory implements AutoCloseable {
     }
 
     private void writeDurably(String name, String text) throws IOException {
+        writeDurably(name, text.getBytes(StandardCharsets.UTF_8));
+    }
+
+    private void writeDurably(String name, byte[] content) throws IOException {
         Path tempFile = path.resolve(name + ".new");
         try (FileChannel channel = FileChannel.open(
                 tempFile, StandardOpenOption.CREATE, StandardOpenOption.WRITE, StandardOpenOption.TRUNCATE_EXISTING)) {
-            writeAll(channel, ByteBuffer.wrap(text.getBytes(StandardCharsets.UTF_8)));
+            writeAll(channel, ByteBuffer.wrap(content));
             channel.force(true);
         }
         Files.move(tempFile, path.resolve(name), StandardCopyOption.ATOMIC_MOVE);

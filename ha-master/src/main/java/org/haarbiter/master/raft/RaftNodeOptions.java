@@ -3,15 +3,17 @@ package org.haarbiter.master.raft;
 import com.alipay.sofa.jraft.option.NodeOptions;
 
 /**
- * Node options that carry the node's transport to its RPC client. The library passes its options to the client that the
+ * Node options that carry the node's transport and guard to its RPC client. The library passes its options to the client that the
  * factory creates.
  */
 final class RaftNodeOptions extends NodeOptions {
     private static final int LEADER_LEASE_FACTOR = 3;
 
     private final PeerTransport transport;
+    private final LostEntryGuard guard;
 
-    RaftNodeOptions(PeerTransport transport) {
+    RaftNodeOptions(PeerTransport transport, LostEntryGuard guard) {
+        this.guard = guard;
         this.transport = transport;
     }
 
@@ -24,6 +26,10 @@ final class RaftNodeOptions extends NodeOptions {
     @Override
     public int getLeaderLeaseTimeoutMs() {
         return LEADER_LEASE_FACTOR * super.getElectionTimeoutMs();
+    }
+
+    LostEntryGuard guard() {
+        return guard;
     }
 
     PeerTransport transport() {

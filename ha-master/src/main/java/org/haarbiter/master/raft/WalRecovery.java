@@ -4,64 +4,106 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import java.util.zip.CRC32C;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Checks RocksDB's write-ahead log (WAL) before it is opened, because none of its recovery modes separates a torn tail from damage.
- * The mode in use rejects a last record whose end never reached the disk. It also silently skips the intact records that follow a
- * zeroed header or a damaged length.
+ * Cuts the damaged ends off the files to which RocksDB appends: its write-ahead logs (WAL) and its manifest. What remains is an earlier
+ * state of the Raft log, never one with a gap. {@link LostEntryGuard} then knows whether an acknowledged entry is missing from it.
  *
- * <p>A WAL file consists of 32 KiB blocks. Each record has a masked CRC32C (4 bytes), a length (2), a type (1) and a payload. A write
+ * <p>Both kinds of file consist of 32 KiB blocks. Each record has a masked CRC32C (4 bytes), a length (2), a type (1) and a payload. A write
  * that crosses a block boundary is split into several records. Source: "Write Ahead Log File Format" in the RocksDB wiki.
  */
 final class WalRecovery {
     private static final Logger LOG = LoggerFactory.getLogger(WalRecovery.class);
+
     private static final int BLOCK_BYTES = 32 << 10;
     private static final int HEADER_BYTES = 7;
     private static final int LENGTH_OFFSET = 4;
     private static final int TYPE_OFFSET = 6;
-    private static final int FIRST_FRAGMENT = 2;
-    private static final int MIDDLE_FRAGMENT = 3;
+    private static final int FULL = 1;
+    private static final int LAST_FRAGMENT = 4;
     private static final int CRC_MASK = 0xa282ead8;
-    private static final int SECTOR_BYTES = 512;
 
-    /** A complete record may end in a few zeros. Fewer than this count as unwritten only if they begin a sector. */
+    /** A write to the WAL begins with the sequence number of its first operation (8 bytes), and the number of operations (4). */
+    private static final int BATCH_HEADER_BYTES = 12;
+
+    /** A complete record may end in fewer zeros. */
     private static final int MIN_UNWRITTEN_BYTES = 16;
+
+    /**
+     * The intact beginning of a file.
+     *
+     * @param completeBytes the length of its complete writes
+     * @param damageOffset the offset of the first record that is not intact
+     * @param firstSequence the sequence number of a WAL's first write; -1 if there is none
+     * @param nextSequence the sequence number that follows its last complete write; -1 if there is none
+     */
+    private record Scan(
+            Path file, ByteBuffer bytes, int completeBytes, int damageOffset, long firstSequence, long nextSequence) {
+        boolean isDamaged() {
+            return completeBytes < bytes.limit();
+        }
+    }
 
     private WalRecovery() {}
 
     /**
-     * Removes a zero-filled last write from the newest WAL file. Other damage at the end is left to RocksDB.
+     * Removes the damaged ends, and keeps the last one of each kind beside the directory.
      *
      * @param directory the RocksDB directory, which must not be open; it may be missing
-     * @throws RaftStartException if an intact record follows a damaged one, or a file cannot be read or truncated
+     * @throws RaftStartException if that would leave a gap, or a file cannot be read or truncated
      */
     static void run(Path directory) throws RaftStartException {
         if (!Files.isDirectory(directory)) {
             return;
         }
-        try (Stream<Path> files = Files.list(directory)) {
-            List<Path> newestFirst = files.filter(
-                            file -> file.toFile().getName().matches("[0-9]{1,18}\\.log"))
-                    .filter(file -> file.toFile().length() > 0)
-                    .sorted(Comparator.comparingLong(WalRecovery::fileNumber).reversed())
-                    .toList();
-            for (Path file : newestFirst) {
-                check(file, file.equals(newestFirst.get(0)));
-            }
+        try {
+            repairManifest(directory);
+            repairWals(directory);
         } catch (IOException e) {
             throw new RaftStartException(
                     "raft log: the files in " + directory + " cannot be checked (" + e
-                            + "). Check the disk and their permissions.",
+                            + "). Check the disk and their permissions. " + RaftStartException.DAMAGE_REMEDY,
                     e);
+        }
+    }
+
+    private static void repairWals(Path directory) throws IOException, RaftStartException {
+        List<Scan> wals = new ArrayList<>();
+        try (Stream<Path> files = Files.list(directory)) {
+            for (Path file : files.filter(file -> file.toFile().getName().matches("[0-9]{1,18}\\.log"))
+                    .sorted(Comparator.comparingLong(WalRecovery::fileNumber))
+                    .toList()) {
+                wals.add(scan(file));
+            }
+        }
+        for (int i = 0; i < wals.size(); i++) {
+            Scan wal = wals.get(i);
+            if (!wal.isDamaged()) {
+                continue;
+            }
+            long continuation = wals.stream()
+                    .skip(i + 1L)
+                    .mapToLong(Scan::firstSequence)
+                    .filter(sequence -> sequence >= 0)
+                    .findFirst()
+                    .orElse(wal.nextSequence());
+            if (continuation != wal.nextSequence()) {
+                throw damaged(wal, "and later entries follow in another file");
+            }
+            truncate(wal, directory.resolveSibling("discarded-wal"));
         }
     }
 
@@ -69,70 +111,108 @@ final class WalRecovery {
         return Long.parseLong(file.toFile().getName().replace(".log", ""));
     }
 
-    private static void check(Path file, boolean newest) throws IOException, RaftStartException {
-        ByteBuffer wal = ByteBuffer.wrap(Files.readAllBytes(file)).order(ByteOrder.LITTLE_ENDIAN);
+    /** RocksDB deletes files once the manifest has recorded that, so only a write that visibly never completed may be removed. */
+    private static void repairManifest(Path directory) throws IOException, RaftStartException {
+        Path current = directory.resolve("CURRENT");
+        String name = Files.exists(current)
+                ? Files.readString(current, StandardCharsets.ISO_8859_1).strip()
+                : "";
+        if (!name.matches("MANIFEST-[0-9]{1,18}")) {
+            return;
+        }
+        Scan manifest = scan(directory.resolve(name));
+        if (!manifest.isDamaged()) {
+            return;
+        }
+        ByteBuffer bytes = manifest.bytes();
+        if (mayHaveBeenComplete(bytes, manifest.damageOffset())
+                || IntStream.range(manifest.damageOffset(), bytes.limit())
+                        .anyMatch(offset -> isIntact(bytes, offset))) {
+            throw damaged(manifest, "in a record that may have taken effect");
+        }
+        truncate(manifest, directory.resolveSibling("discarded-manifest"));
+    }
+
+    private static RaftStartException damaged(Scan scan, String details) {
+        return new RaftStartException(
+                "raft log: " + scan.file() + " is damaged at byte " + scan.damageOffset() + ", " + details + ". "
+                        + RaftStartException.DAMAGE_REMEDY,
+                null);
+    }
+
+    private static void truncate(Scan scan, Path copy) throws IOException {
+        byte[] tail = Arrays.copyOfRange(
+                scan.bytes().array(), scan.completeBytes(), scan.bytes().limit());
+        Files.write(copy, tail);
+        LOG.warn(
+                "raft log: the last {} bytes of {} are incomplete or damaged, as after a power failure. They are moved to {}.",
+                tail.length,
+                scan.file(),
+                copy);
+        try (FileChannel channel = FileChannel.open(scan.file(), StandardOpenOption.WRITE)) {
+            channel.truncate(scan.completeBytes());
+            channel.force(true);
+        }
+    }
+
+    private static Scan scan(Path file) throws IOException {
+        ByteBuffer bytes = ByteBuffer.wrap(Files.readAllBytes(file)).order(ByteOrder.LITTLE_ENDIAN);
+        ByteBuffer batch = ByteBuffer.allocate(BATCH_HEADER_BYTES).order(ByteOrder.LITTLE_ENDIAN);
         int offset = 0;
         int completeBytes = 0;
-        while (isIntact(wal, offset)) {
-            int type = wal.get(offset + TYPE_OFFSET);
-            offset = recordEnd(wal, offset);
-            if (type != FIRST_FRAGMENT && type != MIDDLE_FRAGMENT) {
+        long firstSequence = -1;
+        long nextSequence = -1;
+        while (isIntact(bytes, offset)) {
+            int type = bytes.get(offset + TYPE_OFFSET);
+            int payload = offset + HEADER_BYTES;
+            offset = recordEnd(bytes, offset);
+            batch.put(bytes.slice(payload, Math.min(batch.remaining(), offset - payload)));
+            if (type == FULL || type == LAST_FRAGMENT) {
                 completeBytes = offset;
+                firstSequence = firstSequence < 0 ? batch.getLong(0) : firstSequence;
+                nextSequence = batch.getLong(0) + batch.getInt(Long.BYTES);
+                batch.clear();
             }
             int leftInBlock = BLOCK_BYTES - offset % BLOCK_BYTES;
             if (leftInBlock < HEADER_BYTES) {
                 offset += leftInBlock;
             }
         }
-        for (int candidate = offset + 1; candidate < wal.limit(); candidate++) {
-            if (isIntact(wal, candidate)) {
-                throw new RaftStartException(
-                        "raft log: " + file + " is damaged at byte " + offset
-                                + ", before entries that may be committed."
-                                + " Remove this master from the cluster, and add it again with an empty data directory.",
-                        null);
-            }
-        }
-        if (newest && isZeroFilled(wal, offset)) {
-            LOG.warn(
-                    "raft log: {} ends in an incomplete write, as after a power failure. Its last {} bytes are discarded.",
-                    file,
-                    wal.limit() - completeBytes);
-            try (FileChannel channel = FileChannel.open(file, StandardOpenOption.WRITE)) {
-                channel.truncate(completeBytes);
-                channel.force(true);
-            }
-        }
+        return new Scan(file, bytes, completeBytes, offset, firstSequence, nextSequence);
     }
 
-    /** Whether the file has only zeros from a point inside the record at this offset to its end. */
-    private static boolean isZeroFilled(ByteBuffer wal, int offset) {
-        if (offset + HEADER_BYTES > wal.limit()) {
+    private static boolean mayHaveBeenComplete(ByteBuffer bytes, int offset) {
+        if (!hasValidHeader(bytes, offset)) {
             return false;
         }
-        int zerosFrom = wal.limit();
-        while (zerosFrom > offset && wal.get(zerosFrom - 1) == 0) {
-            zerosFrom--;
-        }
-        int end = Math.min(recordEnd(wal, offset), wal.limit());
-        int lastSector = (end - 1) / SECTOR_BYTES * SECTOR_BYTES;
-        return zerosFrom <= offset + TYPE_OFFSET || zerosFrom <= lastSector || end - zerosFrom >= MIN_UNWRITTEN_BYTES;
+        int end = recordEnd(bytes, offset);
+        return IntStream.range(Math.max(offset + HEADER_BYTES, end - MIN_UNWRITTEN_BYTES), end)
+                .anyMatch(index -> bytes.get(index) != 0);
     }
 
-    private static boolean isIntact(ByteBuffer wal, int offset) {
-        if (offset + HEADER_BYTES > wal.limit() || wal.get(offset + TYPE_OFFSET) == 0) {
+    /** Whether a record of a known type begins at this offset, and ends within its block and the file. */
+    private static boolean hasValidHeader(ByteBuffer bytes, int offset) {
+        if (offset + HEADER_BYTES > bytes.limit()) {
             return false;
         }
-        int end = recordEnd(wal, offset);
-        if (end > wal.limit() || (end - 1) / BLOCK_BYTES != offset / BLOCK_BYTES) {
+        int type = bytes.get(offset + TYPE_OFFSET);
+        int end = recordEnd(bytes, offset);
+        return type >= FULL
+                && type <= LAST_FRAGMENT
+                && end <= bytes.limit()
+                && (end - 1) / BLOCK_BYTES == offset / BLOCK_BYTES;
+    }
+
+    private static boolean isIntact(ByteBuffer bytes, int offset) {
+        if (!hasValidHeader(bytes, offset)) {
             return false;
         }
         CRC32C crc = new CRC32C();
-        crc.update(wal.slice(offset + TYPE_OFFSET, end - offset - TYPE_OFFSET));
-        return wal.getInt(offset) == Integer.rotateRight((int) crc.getValue(), 15) + CRC_MASK;
+        crc.update(bytes.slice(offset + TYPE_OFFSET, recordEnd(bytes, offset) - offset - TYPE_OFFSET));
+        return bytes.getInt(offset) == Integer.rotateRight((int) crc.getValue(), 15) + CRC_MASK;
     }
 
-    private static int recordEnd(ByteBuffer wal, int offset) {
-        return offset + HEADER_BYTES + Short.toUnsignedInt(wal.getShort(offset + LENGTH_OFFSET));
+    private static int recordEnd(ByteBuffer bytes, int offset) {
+        return offset + HEADER_BYTES + Short.toUnsignedInt(bytes.getShort(offset + LENGTH_OFFSET));
     }
 }

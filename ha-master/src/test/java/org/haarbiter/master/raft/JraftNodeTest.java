@@ -83,7 +83,7 @@ class JraftNodeTest {
                 assertThat(cluster.get(0).node().leader()).isNull();
                 return System.nanoTime() - connectedNanos > TimeUnit.SECONDS.toNanos(2);
             });
-            assertThat(cluster.get(0).node().emptyLogProblem())
+            assertThat(cluster.get(0).node().logProblem())
                     .extracting(Problem::code)
                     .isEqualTo(ProblemCode.MASTER_LOG_EMPTY);
 

@@ -1,91 +1,262 @@
 package org.haarbiter.master.raft;
 
-import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.haarbiter.master.raft.RaftCluster.await;
+import static org.haarbiter.master.raft.RaftCluster.proposeAll;
 
+import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Random;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.master.raft.RaftCluster.Member;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.EnumSource;
 
-/** Damages the write-ahead log of a real node, and starts the node again. */
+/** Damages the files of real nodes, and starts the nodes again. */
 class WalRecoveryTest {
-    private final List<String> values = new ArrayList<>();
-    private RaftCluster cluster;
-    private Member member;
-    private Path wal;
+    private static final int PAGE = 4096;
 
-    @BeforeEach
-    void start(@TempDir Path root) throws Exception {
-        cluster = RaftCluster.startNew(1, root, settings -> settings);
-        member = cluster.awaitLeader();
-        values.addAll(RaftCluster.proposeAll(member, "spans blocks".repeat(6_000), 1));
-        values.addAll(RaftCluster.proposeAll(member, "small", 1));
-        try (Stream<Path> files = Files.list(member.settings.dataDirectory().resolve("log"))) {
-            wal = files.filter(file -> file.toString().endsWith(".log"))
-                    .findFirst()
-                    .orElseThrow();
+    /** What happens to a file from the offset of a write on. */
+    enum Damage {
+        ZEROED,
+        END_OVERWRITTEN,
+        OVERWRITTEN,
+        FIRST_PAGE_MISSING,
+        CUT_SHORT,
+        MISSING;
+
+        void apply(Path file, int offset) throws IOException {
+            byte[] bytes = Files.readAllBytes(file);
+            int middle = (offset + bytes.length) / 2;
+            switch (this) {
+                case ZEROED -> Arrays.fill(bytes, middle, bytes.length, (byte) 0);
+                case END_OVERWRITTEN -> System.arraycopy(garbage(10), 0, bytes, bytes.length - 10, 10);
+                case OVERWRITTEN ->
+                    System.arraycopy(garbage(bytes.length), offset, bytes, offset, bytes.length - offset);
+                case FIRST_PAGE_MISSING -> Arrays.fill(bytes, offset, Math.min(middle, offset + PAGE), (byte) 0);
+                case CUT_SHORT -> bytes = Arrays.copyOf(bytes, middle);
+                case MISSING -> bytes = Arrays.copyOf(bytes, offset);
+            }
+            Files.write(file, bytes);
         }
     }
+
+    @TempDir
+    Path root;
+
+    private final List<String> values = new ArrayList<>();
+
+    @SuppressWarnings("NullAway.Init") // each test starts a cluster of its own size
+    private RaftCluster cluster;
 
     @AfterEach
     void stop() {
         cluster.close();
     }
 
-    /** Writes one more entry and stops the node. Returns the WAL with that entry. */
-    private byte[] stopAfter(String value) throws Exception {
-        RaftCluster.proposeAll(member, value, 1);
-        member.stop();
-        return Files.readAllBytes(wal);
+    private Member start(int size) throws Exception {
+        cluster = RaftCluster.startNew(size, root, settings -> settings.withElection(900, 500));
+        commit("first");
+        return cluster.awaitLeader();
     }
 
+    private void commit(String value) throws Exception {
+        values.addAll(proposeAll(cluster.awaitLeader(), value, 1));
+        cluster.awaitReplicated(values);
+    }
+
+    private static byte[] garbage(int length) {
+        byte[] bytes = new byte[length];
+        new Random(1).nextBytes(bytes);
+        return bytes;
+    }
+
+    private static List<Path> files(Member member, String pattern) throws IOException {
+        try (Stream<Path> files = Files.list(member.settings.dataDirectory().resolve("log"))) {
+            return files.filter(file -> file.toFile().getName().matches(pattern))
+                    .sorted()
+                    .toList();
+        }
+    }
+
+    private static Path wal(Member member) throws IOException {
+        return files(member, ".*\\.log").get(0);
+    }
+
+    private static Path lastEntry(Member member) {
+        return member.settings.dataDirectory().resolve("last-entry");
+    }
+
+    private void assertNoLeaderIsElected() {
+        long startNanos = System.nanoTime();
+        await("several election timeouts have passed", () -> {
+            assertThat(cluster.running()).allMatch(member -> member.node().leader() == null);
+            return System.nanoTime() - startNanos > TimeUnit.SECONDS.toNanos(3);
+        });
+    }
+
+    /** The power fails during a write that spans blocks, so the record of the last entry is also torn, or not begun. */
     @ParameterizedTest
-    @CsvSource({"300, 100, 0", "300, 100, 4096", "300, 3, 0", "300, 0, 0", "90000, 100, 0", "90000, 50000, 0"})
-    void discardsZeroFilledLastWrite(int entryBytes, int writtenBytes, int padding) throws Exception {
-        int sizeBefore = (int) Files.size(wal);
-        byte[] bytes = stopAfter("x".repeat(entryBytes));
-        Arrays.fill(bytes, sizeBefore + writtenBytes, bytes.length, (byte) 0);
-        Files.write(wal, Arrays.copyOf(bytes, bytes.length + padding));
+    @EnumSource
+    void discardsAWriteThatWasNeverAcknowledged(Damage damage) throws Exception {
+        Member member = start(1);
+        member.stop();
+        member.start();
+        cluster.awaitLeader();
+        int offset = (int) Files.size(wal(member));
+        await("the last entry is recorded", () -> recordedTerm(member) == member.state.leadingTerm());
+        byte[] recorded = Files.readAllBytes(lastEntry(member));
+        proposeAll(member, "x".repeat(90_000), 1);
+        member.stop();
+        damage.apply(wal(member), offset);
+        byte[] written = Files.readAllBytes(lastEntry(member));
+        System.arraycopy(garbage(PAGE), 0, recorded, Arrays.mismatch(recorded, written) / PAGE * PAGE, PAGE);
+        Files.write(lastEntry(member), recorded);
 
         member.start();
 
-        cluster.awaitLeader();
-        assertThat(member.state.values()).isEqualTo(values);
+        commit("after");
     }
 
-    /** The cases are a zeroed header, a length that points beyond the file, and a zeroed payload. */
-    @ParameterizedTest
-    @CsvSource({"0, 7, 0", "5, 6, 16", "20, 200, 0"})
-    void corruptionBeforeIntactEntryPreventsStart(int from, int to, byte value) throws Exception {
-        int recordOffset = (int) Files.size(wal);
-        RaftCluster.proposeAll(member, "x".repeat(300), 1);
-        byte[] bytes = stopAfter("last");
-        Arrays.fill(bytes, recordOffset + from, recordOffset + to, value);
-        Files.write(wal, bytes);
+    private static long recordedTerm(Member member) {
+        try (LastEntryFile file = new LastEntryFile(lastEntry(member))) {
+            return file.entry().getTerm();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
 
-        assertThatThrownBy(member::start)
-                .isInstanceOf(RaftStartException.class)
-                .hasMessageContaining(wal + " is damaged at byte " + recordOffset);
-        assertThat(wal).hasBinaryContent(bytes);
+    @ParameterizedTest
+    @EnumSource
+    void soleVoterThatLostAnEntryStartsOnlyAfterRecovery(Damage damage) throws Exception {
+        Member member = start(1);
+        int offset = (int) Files.size(wal(member));
+        proposeAll(member, "x".repeat(300), 1);
+        member.stop();
+        damage.apply(wal(member), offset);
+
+        for (int attempt = 0; attempt < 2; attempt++) {
+            assertThatThrownBy(member::start).hasMessageContainingAll("has lost entries", "ha-master recover");
+        }
+
+        try (OfflineLog log = new OfflineLog(member.settings)) {
+            log.startGeneration(100, String.join("\n", values).getBytes(UTF_8), List.of(member.address()));
+        }
+        member.start();
+        commit("after");
     }
 
     @Test
-    void flippedBitInCompleteLastEntryPreventsStart() throws Exception {
-        byte[] bytes = stopAfter("committed");
-        bytes[new String(bytes, ISO_8859_1).lastIndexOf("committed")] ^= 1;
-        Files.write(wal, bytes);
+    void garbageAfterEveryFileOfEveryMasterLosesNothing() throws Exception {
+        start(3);
+        for (int i = 0; i < 5; i++) {
+            commit("x".repeat(600_000));
+        }
+        List<Member> members = cluster.running();
+        members.forEach(Member::kill);
+        for (Member member : members) {
+            assertThat(files(member, ".*\\.log")).hasSizeGreaterThan(1);
+            for (Path file : files(member, ".*\\.log|MANIFEST.*")) {
+                Files.write(file, garbage(PAGE), StandardOpenOption.APPEND);
+            }
+            member.start();
+        }
 
-        assertThatThrownBy(member::start).isInstanceOf(RaftStartException.class).hasMessageContaining("damaged");
+        commit("after");
+    }
+
+    @Test
+    void damagedMajorityWaitsForTheMasterThatHasTheEntry() throws Exception {
+        start(3);
+        commit("x".repeat(300));
+        cluster.running().forEach(Member::kill);
+        for (Member member : List.of(cluster.get(0), cluster.get(1))) {
+            Damage.CUT_SHORT.apply(wal(member), (int) Files.size(wal(member)) - 100);
+            member.start();
+        }
+        assertNoLeaderIsElected();
+        assertThat(cluster.get(0).node().logProblem())
+                .extracting(Problem::code)
+                .isEqualTo(ProblemCode.MASTER_LOG_DAMAGED);
+
+        cluster.get(2).start();
+        cluster.awaitReplicated(values);
+
+        cluster.get(2).kill();
+        commit("after");
+    }
+
+    @Test
+    void damagedMasterAndLaggingMasterElectNeitherOfThem() throws Exception {
+        Member leader = start(3);
+        Member lagging = cluster.follower();
+        lagging.kill();
+        Member damaged = cluster.follower();
+        int offset = (int) Files.size(wal(damaged));
+        commit("on two masters");
+        leader.kill();
+        damaged.kill();
+        Damage.OVERWRITTEN.apply(wal(damaged), offset);
+
+        damaged.start();
+        lagging.start();
+        assertNoLeaderIsElected();
+
+        leader.start();
+        cluster.awaitReplicated(values);
+    }
+
+    @Test
+    void followerFetchesWhatFollowsDamageInTheMiddleOfItsLog() throws Exception {
+        start(3);
+        Member follower = cluster.follower();
+        int offset = (int) Files.size(wal(follower));
+        commit("damaged");
+        commit("intact");
+        follower.kill();
+        byte[] bytes = Files.readAllBytes(wal(follower));
+        bytes[offset + 20] ^= 1;
+        Files.write(wal(follower), bytes);
+
+        follower.start();
+
+        cluster.awaitReplicated(values);
+    }
+
+    @Test
+    void gapBeforeALaterFilePreventsStart() throws Exception {
+        Member member = start(1);
+        for (int i = 0; i < 6; i++) {
+            commit("x".repeat(600_000));
+        }
+        member.stop();
+        Damage.END_OVERWRITTEN.apply(wal(member), 0);
+        byte[] damaged = Files.readAllBytes(wal(member));
+
+        assertThatThrownBy(member::start).hasMessageContainingAll("later entries follow", "ha-master restore");
+        assertThat(wal(member)).hasBinaryContent(damaged);
+    }
+
+    @Test
+    void damagedManifestRecordPreventsStart() throws Exception {
+        Member member = start(1);
+        member.stop();
+        Damage.END_OVERWRITTEN.apply(files(member, "MANIFEST.*").get(0), 0);
+
+        assertThatThrownBy(member::start).hasMessageContainingAll("MANIFEST", "may have taken effect");
     }
 }

@@ -119,6 +119,11 @@ public final class TestMasters {
         return address(number(name), ADMIN_PORT);
     }
 
+    /** The Raft address of this master. */
+    public HostPort raftAddress(String name) {
+        return address(number(name), RAFT_PORT);
+    }
+
     /** The addresses at which agents reach the initial masters. */
     public List<HostPort> agentListenerAddresses() {
         return addresses(AGENT_PORT);

@@ -1,0 +1,90 @@
+package org.haarbiter.master.raft;
+
+import com.alipay.sofa.jraft.conf.ConfigurationEntry;
+import com.alipay.sofa.jraft.entity.LogEntry;
+import com.alipay.sofa.jraft.entity.LogId;
+import com.alipay.sofa.jraft.entity.RaftOutter;
+import com.alipay.sofa.jraft.option.LogStorageOptions;
+import com.alipay.sofa.jraft.option.RaftOptions;
+import com.alipay.sofa.jraft.storage.impl.RocksDBLogStorage;
+import java.io.IOException;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** The library's log storage, which reports the end of the log to a {@link LostEntryGuard}. */
+final class GuardedLogStorage extends RocksDBLogStorage {
+    private final RaftDataDirectory directory;
+    private final RaftSettings settings;
+    private final LostEntryGuard guard;
+    private @Nullable RaftStartException failure;
+
+    GuardedLogStorage(RaftDataDirectory directory, RaftSettings settings, RaftOptions options, LostEntryGuard guard) {
+        super(directory.log().toString(), options);
+        this.directory = directory;
+        this.settings = settings;
+        this.guard = guard;
+    }
+
+    @Override
+    public boolean init(LogStorageOptions options) {
+        if (!super.init(options)) {
+            return false;
+        }
+        guard.onStored(idAt(getLastLogIndex()));
+        if (guard.hasLostEntries()) {
+            failure = checkSoleVoter(options.getConfigurationManager().getLastConfiguration());
+        }
+        if (failure != null) {
+            shutdown();
+        }
+        return failure == null;
+    }
+
+    /** Why {@link #init} has failed; null if it has not, or only the library's log says why. */
+    @Nullable
+    RaftStartException failure() {
+        return failure;
+    }
+
+    /** A sole voter elects itself while the node starts, without any request that the guard could deny. */
+    private @Nullable RaftStartException checkSoleVoter(ConfigurationEntry logged) {
+        RaftOutter.SnapshotMeta snapshot;
+        try {
+            snapshot = OfflineLog.snapshotMeta(directory);
+        } catch (IOException e) {
+            return new RaftStartException("raft log: " + e.getMessage() + ". " + RaftStartException.DAMAGE_REMEDY, e);
+        }
+        int voters = logged.isEmpty()
+                ? settings.initialMembers().size()
+                : logged.getConf().size();
+        if (snapshot != null) {
+            guard.onStored(new LogId(snapshot.getLastIncludedIndex(), snapshot.getLastIncludedTerm()));
+            voters = snapshot.getLastIncludedIndex() > logged.getId().getIndex() ? snapshot.getPeersCount() : voters;
+        }
+        return voters == 1 && guard.hasLostEntries()
+                ? new RaftStartException(
+                        "raft log: " + guard.describeLoss() + " It names no other master that could have them. "
+                                + RaftStartException.DAMAGE_REMEDY,
+                        null)
+                : null;
+    }
+
+    private LogId idAt(long index) {
+        LogEntry entry = getEntry(index);
+        return new LogId(index, entry == null ? 0 : entry.getId().getTerm());
+    }
+
+    @Override
+    public int appendEntries(List<LogEntry> entries) {
+        int count = super.appendEntries(entries);
+        if (count > 0) {
+            guard.onStored(entries.get(count - 1).getId());
+        }
+        return count;
+    }
+
+    @Override
+    public boolean truncateSuffix(long lastIndexKept) {
+        return guard.beforeTruncation(idAt(lastIndexKept)) && super.truncateSuffix(lastIndexKept);
+    }
+}
