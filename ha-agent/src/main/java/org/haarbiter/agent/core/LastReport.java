@@ -36,6 +36,7 @@ final class LastReport {
                 || before.writableEpoch() != current.writableEpoch()
                 || before.writable() != current.writable()
                 || before.receiving() != current.receiving()
+                || before.server().isReshardingRuledOut() != current.server().isReshardingRuledOut()
                 || before.requiredAcks() != current.requiredAcks()
                 || !before.ackStatus()
                         .cancelledUpTo()

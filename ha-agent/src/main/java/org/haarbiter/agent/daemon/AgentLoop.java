@@ -219,7 +219,13 @@ public final class AgentLoop implements AutoCloseable {
     }
 
     private void postExit(String instance, String evidence) {
-        post(() -> core.onProcessExit(instance, evidence));
+        post(() -> {
+            core.onProcessExit(instance, evidence);
+            // A shard's election waits for the open slots that the node has left in its file.
+            if (!instance.isEmpty() && engine.capabilities().protocol().electsPrimary()) {
+                probe();
+            }
+        });
     }
 
     /** Processes a leader's response. Call on the loop thread. */

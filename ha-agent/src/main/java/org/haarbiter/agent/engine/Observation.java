@@ -13,6 +13,7 @@ import org.haarbiter.common.model.ReplicationStatus;
 import org.haarbiter.common.model.ServerFacts;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ServerStatus;
+import org.haarbiter.common.model.ShardStatus;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -174,6 +175,11 @@ public record Observation(
     /** Returns a copy with the given {@link ServerStatus#pausedMillis}. */
     public Observation withPausedMillis(long millis) {
         return with(server.withPausedMillis(millis), replication, fullResponse, ageNanos);
+    }
+
+    /** Returns a copy with this status in a Redis Cluster. */
+    public Observation withShard(ShardStatus shard) {
+        return with(server.withShard(shard), replication, fullResponse, ageNanos);
     }
 
     /** Returns a copy in which the server is not writable. */

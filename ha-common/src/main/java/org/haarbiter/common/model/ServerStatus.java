@@ -55,6 +55,16 @@ public record ServerStatus(
                 pausedMillis);
     }
 
+    /** A copy with this status in a Redis Cluster. */
+    public ServerStatus withShard(ShardStatus newShard) {
+        return new ServerStatus(state, detail, instance, serverId, version, writable, newShard, pausedMillis);
+    }
+
+    /** True if {@link ShardStatus.OpenSlots#ruledOut}. */
+    public boolean isReshardingRuledOut() {
+        return shard != null && shard.openSlots().ruledOut();
+    }
+
     /** A copy with this writability. */
     public ServerStatus withWritable(boolean newWritable) {
         return new ServerStatus(state, detail, instance, serverId, version, newWritable, shard, pausedMillis);

@@ -277,9 +277,15 @@ public final class MessageDecoder {
                 (int) nonNegative("report.shard.primaries", message.getPrimaries()),
                 nonNegative("report.shard.config_epoch", message.getConfigEpoch()),
                 message.getServesSlots(),
-                message.getMigrating(),
+                new ShardStatus.OpenSlots(
+                        messages("report.shard.migration_peers", message.getMigrationPeersList()),
+                        message.getMigrationRuledOut()),
                 nonNegative("report.shard.current_epoch", message.getCurrentEpoch()),
-                message.getAutomaticFailover());
+                message.getAutomaticFailover(),
+                new ShardStatus.Primary(
+                        bounded("report.shard.primary_id", message.getPrimaryId(), WireLimits.MAX_NAME),
+                        message.getPrimaryFailed(),
+                        nonNegative("report.shard.node_timeout_millis", message.getNodeTimeoutMillis())));
     }
 
     private static Severity severity(SeverityMessage message) {

@@ -300,7 +300,11 @@ public final class MessageEncoder {
                     .setPrimaries(shard.primaries())
                     .setConfigEpoch(shard.configEpoch())
                     .setServesSlots(shard.servesSlots())
-                    .setMigrating(shard.migrating())
+                    .addAllMigrationPeers(shard.openSlots().peers())
+                    .setMigrationRuledOut(shard.openSlots().ruledOut())
+                    .setPrimaryId(shard.primary().id())
+                    .setPrimaryFailed(shard.primary().failed())
+                    .setNodeTimeoutMillis(shard.primary().nodeTimeoutMillis())
                     .setCurrentEpoch(shard.currentEpoch())
                     .setAutomaticFailover(shard.automaticFailover()));
         }

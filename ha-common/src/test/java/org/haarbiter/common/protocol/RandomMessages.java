@@ -82,9 +82,12 @@ public final class RandomMessages {
                                         random.nextInt(100),
                                         random.nextInt(100),
                                         random.nextBoolean(),
-                                        random.nextBoolean(),
+                                        new ShardStatus.OpenSlots(
+                                                random.nextBoolean() ? List.of(text(40)) : List.of(),
+                                                random.nextBoolean()),
                                         random.nextInt(100),
-                                        random.nextBoolean())
+                                        random.nextBoolean(),
+                                        new ShardStatus.Primary(text(40), random.nextBoolean(), random.nextInt(60_000)))
                                 : null,
                         count()),
                 new ReplicationStatus(

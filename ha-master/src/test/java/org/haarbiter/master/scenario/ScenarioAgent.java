@@ -51,7 +51,9 @@ final class ScenarioAgent {
                     + " accepted-epoch, writable-epoch, sync-replicas, connections, required-acks, commit-wait, waiting, cancelled, problem-code,"
                     + " history-complete, peer-listener, persisted-epoch, has-stamp, foreign-epoch, peer-lease-granted,"
                     + " killed, paused, data, errant, blocker, blocker-code, virtual-ip, unsupported, disk-full, warning, info, unreachable, denied, purged,"
-                    + " elected-term, nodes, config-epoch, migrating, primaries, peer-lease-requested, electable, changes, task-error, source-resolves-to, round-trip, priority";
+                    + " elected-term, nodes, config-epoch, migrating, primary-failed, primaries, peer-lease-requested, electable, changes, task-error, source-resolves-to, round-trip, priority";
+
+    static final int NODE_TIMEOUT_MILLIS = 4_000;
 
     private final String group;
     private final String name;
@@ -127,7 +129,14 @@ final class ScenarioAgent {
     /** The highest epoch of the Redis Cluster that the node knows, if that is above its own. */
     long currentEpoch;
 
-    private boolean migrating;
+    /** The node ID of the other side of an open slot; null if none is open. */
+    @Nullable
+    String migrationPeer;
+
+    /** Whether the node's file rules out a resharding, once the node has stopped responding. */
+    boolean slotsSettled = true;
+
+    boolean primaryFailed;
     private int primaries = 3;
     private List<String> nodes = List.of();
     private List<String> virtualIps = List.of();
@@ -169,6 +178,12 @@ final class ScenarioAgent {
                 "cluster-" + process + "-of-" + member(),
                 nodeAddresses,
                 List.of());
+    }
+
+    private ShardStatus.OpenSlots openSlots() {
+        return migrationPeer != null
+                ? new ShardStatus.OpenSlots(List.of(migrationPeer), false)
+                : new ShardStatus.OpenSlots(List.of(), slotsSettled && state != ServerState.RUNNING);
     }
 
     void killServer() {
@@ -367,7 +382,8 @@ final class ScenarioAgent {
             case "elected-term" -> electedTerm = line.number(value, "a term; 0 for another node");
             case "config-epoch" -> configEpoch = line.number(value, "an epoch");
             case "primaries" -> primaries = line.number(value, "a number of primaries");
-            case "migrating" -> migrating = line.yesOrNo(value, setting);
+            case "migrating" -> migrationPeer = line.yesOrNo(value, setting) ? "another node" : null;
+            case "primary-failed" -> primaryFailed = line.yesOrNo(value, setting);
             case "nodes" -> nodes = List.of(value.split(",", -1));
             case "peer-lease-requested" ->
                 leaseRequestMillis = line.millis(value, "the time since the last peer lease request");
@@ -518,9 +534,13 @@ final class ScenarioAgent {
                                                 primaries,
                                                 configEpoch,
                                                 source == null,
-                                                migrating,
+                                                openSlots(),
                                                 Math.max(configEpoch, currentEpoch),
-                                                kind == ReplicationProtocol.REDIS_CLUSTER)
+                                                kind == ReplicationProtocol.REDIS_CLUSTER,
+                                                new ShardStatus.Primary(
+                                                        group + "/" + (source == null ? host : source.host()),
+                                                        primaryFailed,
+                                                        NODE_TIMEOUT_MILLIS))
                                         : null,
                                 pausedMillis),
                         new ReplicationStatus(

@@ -8,17 +8,20 @@ import java.util.Objects;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import org.haarbiter.common.scenario.ScenarioLine;
+import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.observed.PeerLivenessReport.MemberName;
 import org.haarbiter.master.core.rules.MasterPlacement;
 import org.haarbiter.master.core.rules.Rule;
 import org.haarbiter.master.core.rules.ShardRules;
 import org.haarbiter.master.core.rules.SiteLossForecast.Outcome;
 import org.haarbiter.master.core.rules.SiteLossPredictor;
+import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.SwitchEntries;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Two shards of one Redis Cluster, among the fixture's other groups. */
 class ShardElectionTest extends TenGroupFixture {
@@ -139,6 +142,73 @@ class ShardElectionTest extends TenGroupFixture {
         assertThat(SHARDS)
                 .allMatch(shard ->
                         Objects.requireNonNull(state.group(shard)).primary().equals("b"));
+    }
+
+    private Group group(String name) {
+        return Objects.requireNonNull(state.group(name));
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void electionWaitsForTheOtherSideOfAMigrationThatBeganAfterTheLastProbe(boolean leases) {
+        if (leases) {
+            startShardsWithLeases(3);
+        } else {
+            startShards(3);
+        }
+        agent(new MemberName("s1", "a")).slotsSettled = false;
+        agent(new MemberName("s1", "a")).killServer();
+        reachable = member -> !member.equals(new MemberName("s2", "a"));
+        advance(TIMEOUT_MILLIS / 2);
+        assertThat(electionVerdict("s1")).contains("to report whether it has begun a slot migration");
+
+        agent(new MemberName("s2", "a")).migrationPeer = "s1/a";
+        reachable = member -> true;
+        advance(ScenarioAgent.NODE_TIMEOUT_MILLIS);
+        assertThat(electionVerdict("s1")).contains("takes part in a slot migration");
+
+        agent(new MemberName("s1", "b")).primaryFailed = true;
+        advance(1_000);
+        assertThat(group("s1").primary()).isEqualTo("b");
+    }
+
+    @Test
+    void migrationBetweenOtherShardsDelaysNoElection() {
+        startShards(3);
+        agent(new MemberName("s2", "a")).migrationPeer = "s3/a";
+        agent(new MemberName("s1", "a")).slotsSettled = false;
+        agent(new MemberName("s1", "a")).killServer();
+
+        advance(1_500);
+
+        assertThat(group("s1").primary()).isEqualTo("b");
+    }
+
+    @Test
+    void newLeaderLearnsOfTheMigrationOfALostHostFromItsPeer() {
+        startShardsWithLeases(3);
+        agent(new MemberName("s2", "a")).migrationPeer = "s1/a";
+        reachable = member -> !member.equals(new MemberName("s1", "a"));
+        agent(new MemberName("s1", "b")).loseSource();
+        arbiter = new Arbiter(settings, MASTERS, nanos());
+        arbiter.onApplied(state, nanos());
+        arbiter.onLeaderStarted(2, nanos());
+
+        advance(7_000);
+        assertThat(electionVerdict("s1")).contains("takes part in a slot migration");
+
+        advance(2 * ScenarioAgent.NODE_TIMEOUT_MILLIS);
+        assertThat(group("s1").primary()).isEqualTo("b");
+    }
+
+    @Test
+    void drillIsBlockedByAnOpenSlot() {
+        startShards(3);
+        agent(new MemberName("s1", "a")).migrationPeer = "s2/a";
+        deliverHeartbeats();
+
+        assertThat(ShardRules.drillBlocker(arbiter.snapshot("s1", nanos(), nowMillis)))
+                .contains("migrating a slot");
     }
 
     @Test

@@ -13,11 +13,15 @@ import org.haarbiter.master.core.state.Phase;
 /**
  * Simulates a Redis Cluster. With leases, the site with most primaries is first cut off, and the others must take over. Random partitions,
  * crashes and switchovers follow, some right after an election. Then every shard must recover, and the log must name its primary.
+ * Last, a primary restarts during a slot migration.
  */
 final class ShardSimulation {
     static final String STALE_CLAIM = "30 a replaced Redis Cluster primary never regains its slots";
 
     static final String INTERFERENCE = "31 without leases, only an exited Redis Cluster primary is replaced by force";
+
+    static final String RESHARDING =
+            "35 a Redis Cluster primary with an open slot is not replaced before the node timeout";
 
     private static final long SECOND = 1_000_000_000L;
     private static final int FAULTS = 12;
@@ -85,6 +89,32 @@ final class ShardSimulation {
         world.network.heal();
         world.runFor(9 * SECOND);
         awaitWrites("after all faults have healed");
+        restartDuringMigration();
+    }
+
+    /** The slot is often opened after the last probe of the node that exits. */
+    private void restartDuringMigration() {
+        world.runFor(3 * SECOND);
+        List<SimClusterNode> primaries =
+                nodes.stream().filter(SimClusterNode::isPrimary).toList();
+        int index = random.nextInt(primaries.size());
+        SimClusterNode victim = primaries.get(index);
+        SimClusterNode peer = primaries.get((index + 1) % primaries.size());
+        victim.migrationPeer = peer;
+        peer.migrationPeer = victim;
+        if (random.percent(50)) {
+            world.runFor(random.millis(1, 300));
+        }
+        world.eventQueue.log("node " + victim.name + " is killed during a migration with " + peer.name);
+        victim.markExited();
+        world.eventQueue.schedule(random.millis(100, 2_500), victim::start);
+        SimMaster leader = world.leader();
+        if (leader != null && random.percent(30)) {
+            leader.stop("crash");
+            world.eventQueue.schedule(random.millis(100, 1_000), leader::start);
+        }
+        world.runFor(3 * SECOND);
+        awaitWrites("after a restart during a migration");
     }
 
     private void injectFault() {
@@ -164,6 +194,9 @@ final class ShardSimulation {
     void onElectionRequested(SimClusterNode candidate, TargetRole role) {
         Group group = Objects.requireNonNull(world.invariants.latestState().group(candidate.shard));
         SimClusterNode primary = agent(group.primary()).node;
+        if (primary.migrationPeer != null) {
+            throw world.invariants.violation(RESHARDING, candidate.name + " is told to replace " + primary.name);
+        }
         boolean running = primary.isUp() && primary.instance().equals(group.primaryInstance());
         if (!leases
                 && (role == TargetRole.TAKE_OVER

@@ -31,6 +31,10 @@ final class SimClusterNode extends SimProcess {
     final HostPort address;
     boolean fenced;
 
+    /** The other side of an open slot, which survives a restart; null if none is open. */
+    @Nullable
+    SimClusterNode migrationPeer;
+
     private final ShardSimulation simulation;
     private final SeededRandom random;
     private final TreeMap<String, Claim> claims = new TreeMap<>();
@@ -250,7 +254,17 @@ final class SimClusterNode extends SimProcess {
                 primary != this && (simulation.world.network.isCut(primary.name, name) ? !resetsLinks : primary.isUp());
         String position = Long.toHexString(history) + ":" + offset + earlierHistories;
         ShardStatus status = new ShardStatus(
-                "cluster", claims.size(), ownClaim().epoch(), isPrimary(), false, currentEpoch, !simulation.leases);
+                "cluster",
+                claims.size(),
+                ownClaim().epoch(),
+                isPrimary(),
+                new ShardStatus.OpenSlots(migrationPeer == null ? List.of() : List.of(migrationPeer.name), false),
+                currentEpoch,
+                !simulation.leases,
+                new ShardStatus.Primary(
+                        primary.name,
+                        !isPrimary() && eventQueue.now() - lastContactNanos > NODE_TIMEOUT_NANOS,
+                        NODE_TIMEOUT_NANOS / 1_000_000));
         return new Observation(
                 new ServerStatus(ServerState.RUNNING, "", instance(), name, "7.0.15", isPrimary() && !fenced, status),
                 new ReplicationStatus(

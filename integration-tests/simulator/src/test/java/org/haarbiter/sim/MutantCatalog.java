@@ -241,6 +241,13 @@ final class MutantCatalog {
                     "|| true"),
             mutant(
                     SeedRange.LEASED_REDIS_CLUSTER,
+                    "a Redis Cluster election ignores a slot that only the other side has reported as open",
+                    ShardSimulation.RESHARDING,
+                    master("rules/ReshardingCheck"),
+                    ".contains(primary.id())",
+                    ".contains(name + primary.id())"),
+            mutant(
+                    SeedRange.LEASED_REDIS_CLUSTER,
                     "a Redis Cluster primary keeps its lease while it is replaced",
                     SPLIT_BRAIN,
                     master("rules/GoalPlanner"),

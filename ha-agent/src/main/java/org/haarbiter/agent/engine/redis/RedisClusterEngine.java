@@ -72,8 +72,10 @@ public final class RedisClusterEngine implements Engine {
     private final ScheduledExecutorService keepAliveExecutor =
             Executors.newSingleThreadScheduledExecutor(DaemonThreads.factory("redis-keep-alive"));
 
-    /** Does all file I/O, so that a hung disk delays no probe or command. Starts no thread without leases. */
+    /** Does all file I/O, so that a hung disk delays no probe or command. */
     private final ExecutorService diskExecutor = Executors.newSingleThreadExecutor(DaemonThreads.factory("redis-disk"));
+
+    private final OpenSlotMonitor openSlots = new OpenSlotMonitor(diskExecutor);
 
     /** The group's epoch at the last {@code CLUSTER FAILOVER}. Confined to the command thread. */
     private long requestedEpoch;
@@ -102,7 +104,7 @@ public final class RedisClusterEngine implements Engine {
         this.exitHandler =
                 new ExitHandler(settings.address(), settings.timeouts().processPollIntervalMillis(), connectionReset);
         this.probe = new RedisClusterProbe(
-                settings, connections, exitHandler, leases ? new RedisClusterFence(diskExecutor) : null);
+                settings, connections, exitHandler, leases ? new RedisClusterFence(diskExecutor) : null, openSlots);
         this.fence = new RedisFence(connections, probe.monitor(), exitHandler, fenceConnection);
         this.preparer = leases ? new RedisClusterPreparer(settings, connections, diskExecutor) : null;
         if (leases) {
@@ -137,7 +139,7 @@ public final class RedisClusterEngine implements Engine {
     public Observation observe(Duration timeout) {
         Observation observation = probe.monitor().observe(System.nanoTime() + timeout.toNanos());
         connections.changeLog().writeDue();
-        return observation;
+        return openSlots.complete(observation, System.nanoTime());
     }
 
     @Override

@@ -1,11 +1,14 @@
 package org.haarbiter.agent.engine.redis;
 
+import java.nio.file.InvalidPathException;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.process.ExitHandler;
 import org.haarbiter.common.model.AckStatus;
@@ -37,6 +40,8 @@ final class RedisClusterProbe extends RedisServerProbe {
     /** Null without leases. */
     private final @Nullable RedisClusterFence fence;
 
+    private final OpenSlotMonitor openSlots;
+
     private volatile Map<String, String> latestConfig = Map.of();
     private boolean wasReplica;
 
@@ -47,10 +52,12 @@ final class RedisClusterProbe extends RedisServerProbe {
             RedisSettings settings,
             RedisConnections connections,
             ExitHandler exitHandler,
-            @Nullable RedisClusterFence fence) {
+            @Nullable RedisClusterFence fence,
+            OpenSlotMonitor openSlots) {
         super(settings, connections, exitHandler, commands(settings.agent().user(), fence != null));
         this.settings = settings;
         this.fence = fence;
+        this.openSlots = openSlots;
     }
 
     private static List<String[]> commands(String user, boolean leases) {
@@ -62,6 +69,8 @@ final class RedisClusterProbe extends RedisServerProbe {
                     "CONFIG",
                     "GET",
                     "appendonly",
+                    "dir",
+                    "cluster-config-file",
                     "cluster-node-timeout",
                     "cluster-allow-replica-migration",
                     "cluster-replica-no-failover",
@@ -126,11 +135,11 @@ final class RedisClusterProbe extends RedisServerProbe {
         String clusterInfo = RedisConnection.text(responses.get(1));
         boolean clusterUp = clusterInfo.contains("cluster_state:ok");
         Matcher currentEpoch = CURRENT_EPOCH.matcher(clusterInfo);
-        ShardStatus shard = ClusterNodes.parse(
-                RedisConnection.text(responses.get(2)),
-                currentEpoch.find() ? Long.parseLong(currentEpoch.group(1)) : 0);
         Map<String, String> config = LiveSettings.toMap(responses.get(3));
         latestConfig = config;
+        String nodes = RedisConnection.text(responses.get(2));
+        ShardStatus shard = ClusterNodes.parse(
+                nodes, currentEpoch.find() ? Long.parseLong(currentEpoch.group(1)) : 0, nodeTimeoutMillis(config));
 
         List<Problem> blockers = blockers(info, config, now);
         if (!RedisConnection.text(responses.get(4)).equals("OK")) {
@@ -139,6 +148,11 @@ final class RedisClusterProbe extends RedisServerProbe {
         }
 
         List<Problem> problems = problems(server, clusterUp, config);
+        ClusterNodes.OwnSlots slots = ClusterNodes.ownSlots(nodes);
+        if (shard != null && slots != null) {
+            Stream.ofNullable(openSlots.onResponse(shard, slots, nodesFile(config), now))
+                    .forEach(problems::add);
+        }
         boolean writable = clusterUp && shard != null && shard.servesSlots();
         if (fence != null) {
             if (!RedisConnection.text(responses.get(5)).equals("OK")) {
@@ -177,6 +191,19 @@ final class RedisClusterProbe extends RedisServerProbe {
                 .withChecks(CheckResults.NONE.withBlockers(blockers));
     }
 
+    private static long nodeTimeoutMillis(Map<String, String> config) {
+        return Long.parseLong(config.getOrDefault("cluster-node-timeout", "0"));
+    }
+
+    private static Path nodesFile(Map<String, String> config) {
+        try {
+            return Path.of(config.getOrDefault("dir", "")).resolve(config.getOrDefault("cluster-config-file", ""));
+        } catch (InvalidPathException e) {
+            // The agent's locale cannot encode the name. That counts as a file that cannot be read.
+            return Path.of("");
+        }
+    }
+
     private ServerStatus status(ServerInfo info, RedisProcess server, boolean writable, @Nullable ShardStatus shard) {
         return new ServerStatus(
                 ServerState.RUNNING,
@@ -191,10 +218,11 @@ final class RedisClusterProbe extends RedisServerProbe {
     private static List<Problem> problems(RedisProcess server, boolean clusterUp, Map<String, String> config) {
         List<Problem> problems = new ArrayList<>();
         if (!clusterUp) {
-            problems.add(Problem.critical(
-                    ProblemCode.REDIS_CLUSTER_DOWN,
-                    "The node rejects commands (cluster_state:fail): it has just started, cannot reach a majority of the primaries, or a slot has no working primary.",
-                    "Find the failed nodes with CLUSTER NODES, and start them or repair the network."));
+            problems.add(
+                    Problem.critical(
+                            ProblemCode.REDIS_CLUSTER_DOWN,
+                            "The node rejects commands (cluster_state:fail): it has just started, cannot reach a majority of the primaries, or a slot has no working primary.",
+                            "Find the failed nodes with CLUSTER NODES, and start them or repair the network. After a failover during a resharding, run 'redis-cli --cluster fix HOST:PORT'."));
         }
         if ("yes".equals(config.get("cluster-allow-replica-migration"))) {
             problems.add(
@@ -231,7 +259,7 @@ final class RedisClusterProbe extends RedisServerProbe {
         }
 
         // A forced election skips Redis Cluster's own check of the replica's data.
-        long nodeTimeoutMillis = Long.parseLong(config.getOrDefault("cluster-node-timeout", "0"));
+        long nodeTimeoutMillis = nodeTimeoutMillis(config);
         long downSeconds = info.link().downSeconds();
         long maxDownMillis = fence == null ? nodeTimeoutMillis : LEASED_VALIDITY_TIMEOUTS * nodeTimeoutMillis;
         if (!info.link().up() && (info.syncing() || downSeconds < 0 || (downSeconds - 1) * 1000 > maxDownMillis)) {

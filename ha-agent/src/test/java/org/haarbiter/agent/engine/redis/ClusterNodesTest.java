@@ -2,7 +2,9 @@ package org.haarbiter.agent.engine.redis;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.util.List;
 import org.haarbiter.common.model.ShardStatus;
+import org.haarbiter.common.model.ShardStatus.OpenSlots;
 import org.junit.jupiter.api.Test;
 
 class ClusterNodesTest {
@@ -15,10 +17,11 @@ class ClusterNodesTest {
 
     @Test
     void countsOnlyPrimariesWithSlots() {
-        assertThat(ClusterNodes.parse(OTHERS + "ee 10.0.0.1:6379@16379 myself,master - 0 0 7 connected 0-5460\n", 9))
-                .isEqualTo(new ShardStatus("bb", 3, 7, true, false, 9, true));
-        assertThat(ClusterNodes.parse(OTHERS + "aa 10.0.0.1:6379@16379 myself,slave bb 0 0 2 connected\n", 9))
-                .isEqualTo(new ShardStatus("aa", 2, 2, false, false, 9, true));
+        assertThat(ClusterNodes.parse(
+                        OTHERS + "ee 10.0.0.1:6379@16379 myself,master - 0 0 7 connected 0-5460\n", 9, 500))
+                .isEqualTo(new ShardStatus("bb", 3, 7, true, OpenSlots.NONE, 9, true, primary("ee")));
+        assertThat(ClusterNodes.parse(OTHERS + "aa 10.0.0.1:6379@16379 myself,slave bb 0 0 2 connected\n", 9, 500))
+                .isEqualTo(new ShardStatus("aa", 2, 2, false, OpenSlots.NONE, 9, true, primary("bb")));
     }
 
     @Test
@@ -27,16 +30,28 @@ class ClusterNodesTest {
                 aa 10.0.0.1:6379@16379 myself,master,nofailover - 0 0 7 connected 0-16383
                 dd 10.0.0.4:6379@16379 master,fail - 0 1 1 disconnected
                 """;
-        assertThat(ClusterNodes.parse(nodes + "bb 10.0.0.2:6379@16379 slave,nofailover aa 0 1 7 connected\n", 7))
-                .isEqualTo(new ShardStatus("aa", 1, 7, true, false, 7, false));
-        assertThat(ClusterNodes.parse(nodes + "bb 10.0.0.2:6379@16379 slave aa 0 1 7 connected\n", 7))
-                .isEqualTo(new ShardStatus("aa", 1, 7, true, false, 7, true));
+        assertThat(ClusterNodes.parse(nodes + "bb 10.0.0.2:6379@16379 slave,nofailover aa 0 1 7 connected\n", 7, 500))
+                .isEqualTo(new ShardStatus("aa", 1, 7, true, OpenSlots.NONE, 7, false, primary("aa")));
+        assertThat(ClusterNodes.parse(nodes + "bb 10.0.0.2:6379@16379 slave aa 0 1 7 connected\n", 7, 500))
+                .isEqualTo(new ShardStatus("aa", 1, 7, true, OpenSlots.NONE, 7, true, primary("aa")));
     }
 
     @Test
     void importedSlotIsNotServedYet() {
         assertThat(ClusterNodes.parse(
-                        OTHERS + "ee 10.0.0.1:6379@16379 myself,master - 0 0 0 connected [5461-<-bb]\n", 9))
-                .isEqualTo(new ShardStatus("bb", 2, 0, false, true, 9, true));
+                        OTHERS + "ee 10.0.0.1:6379@16379 myself,master - 0 0 0 connected [5461-<-bb]\n", 9, 500))
+                .isEqualTo(new ShardStatus(
+                        "bb", 2, 0, false, new OpenSlots(List.of("bb"), false), 9, true, primary("ee")));
+    }
+
+    @Test
+    void replicaReportsTheFailureOfItsPrimary() {
+        assertThat(ClusterNodes.parse(OTHERS + "aa 10.0.0.1:6379@16379 myself,slave dd 0 0 1 connected\n", 9, 500))
+                .extracting(ShardStatus::primary)
+                .isEqualTo(new ShardStatus.Primary("dd", true, 500));
+    }
+
+    private static ShardStatus.Primary primary(String id) {
+        return new ShardStatus.Primary(id, false, 500);
     }
 }

@@ -84,6 +84,10 @@ final class LeasedShardRules {
 
     private static Verdict replacePrimary(GroupSnapshot snapshot, String candidate) {
         RedisClusterSnapshot cluster = RedisClusterSnapshot.of(snapshot);
+        Block resharding = ReshardingCheck.delayElection(cluster);
+        if (resharding != null) {
+            return resharding;
+        }
         String noMajority = cluster.majorityBlocker(ShardElections::isPrimaryNotRunning);
         return noMajority != null
                 ? startTakeover(cluster, candidate, noMajority)

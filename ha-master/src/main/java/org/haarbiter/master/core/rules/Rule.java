@@ -50,7 +50,7 @@ public enum Rule {
             "When Redis Cluster has promoted a member of a shard, or the shard's primary is back, the log records it. Without leases a shard is never fenced, and its primary is not replaced for being hung or unreachable.",
             ShardRules::checkElected),
     SHARD_ELECTION(
-            "In a switch of a Redis Cluster shard, a replica requests its election, one shard at a time. The election is forced only if the primary's process has exited or, with leases, the primary is fenced. It skips the vote only with leases in every shard, or if an operator accepts data loss.",
+            "In a switch of a Redis Cluster shard, a replica requests its election, one shard at a time. The election is forced only if the primary's process has exited or, with leases, the primary is fenced; during a slot migration, not before the node timeout. It skips the vote only with leases in every shard, or if an operator accepts data loss.",
             ShardRules::checkElection),
     REBUILD_STOPPED(
             "An automatic rebuild is stopped if it fails, and by a switch, a pause, a freeze or a downtime. Its slot is free once its agent transfers no more data.",
@@ -115,7 +115,7 @@ public enum Rule {
     PRIMARY_HUNG(
             "When the primary's process is alive but does not respond, a replica is promoted. A group that can lose writes first waits until the pause has lasted a lease.",
             Scope.WITH_LEASES,
-            PrimaryFailureRules::checkHung),
+            snapshot -> ReshardingCheck.delayKill(snapshot, PrimaryFailureRules.checkHung(snapshot))),
     PRIMARY_RESET(
             "When the binary log of a MySQL or MariaDB primary was reset or closed, a replica with all earlier writes is promoted; later writes may be lost, and the old primary must be rebuilt.",
             Scope.NOT_SHARDS,

@@ -251,7 +251,10 @@ public final class ShardRules {
 
     /** Why no replica could be elected if a drill killed this shard's primary; null if one could. */
     public static @Nullable String drillBlocker(GroupSnapshot snapshot) {
-        return RedisClusterSnapshot.of(snapshot).majorityBlocker(ShardElections::isPrimaryNotRunning);
+        String migration = RedisClusterSnapshot.migrationBlocker(snapshot);
+        return migration != null
+                ? migration
+                : RedisClusterSnapshot.of(snapshot).majorityBlocker(ShardElections::isPrimaryNotRunning);
     }
 
     private static String notDownMessage(Group group) {
@@ -262,12 +265,17 @@ public final class ShardRules {
     private static Verdict checkFailover(GroupSnapshot snapshot, Phase.Sealing sealing) {
         Group group = snapshot.adopted();
         if (!sealing.acceptDataLoss()) {
+            RedisClusterSnapshot cluster = RedisClusterSnapshot.of(snapshot);
             // A failed election would keep the replica from starting another for four node timeouts.
             String blocker = ShardElections.isPrimaryDown(snapshot)
-                    ? RedisClusterSnapshot.of(snapshot).majorityBlocker(ShardRules::isPrimaryDownOrHung)
+                    ? cluster.majorityBlocker(ShardRules::isPrimaryDownOrHung)
                     : notDownMessage(group);
             if (blocker != null) {
                 return new Block(blocker, ShardElections.takeover(snapshot));
+            }
+            Block resharding = ReshardingCheck.delayElection(cluster);
+            if (resharding != null) {
+                return resharding;
             }
         }
         String reason = ", the most advanced replica: the process of " + group.primary() + " has exited";

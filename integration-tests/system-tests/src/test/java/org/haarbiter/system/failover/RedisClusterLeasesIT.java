@@ -24,6 +24,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import redis.clients.jedis.Jedis;
+import redis.clients.jedis.args.ClientPauseMode;
 import redis.clients.jedis.exceptions.JedisException;
 
 /** A real Redis Cluster with leases, with each node and its agent in a network namespace, and a client on each node's host. */
@@ -98,6 +99,7 @@ class RedisClusterLeasesIT {
         }
 
         adoptRunningCluster(cluster);
+        migrateDespiteFailures(cluster);
         takeOverBehindAPartition(cluster, network);
         switchOverWithoutLoss(cluster);
         replaceAFrozenPrimary(cluster);
@@ -133,6 +135,23 @@ class RedisClusterLeasesIT {
             cluster.awaitHealthy(shard, "a" + shard);
             writer("a" + shard).awaitWrites();
         }
+    }
+
+    /** The source first waits for a slow target, for longer than any timeout of its agent, and then restarts. */
+    private void migrateDespiteFailures(TestRedisCluster cluster) throws Exception {
+        cluster.setNodeTimeout((int) TIMEOUT.toMillis());
+        OpenSlot slot = new OpenSlot(cluster);
+        try (Jedis target = cluster.node("a2").connect(TestAccount.ROOT)) {
+            target.clientPause(12_000, ClientPauseMode.WRITE);
+        }
+        slot.open();
+        slot.moveKeys();
+        slot.restartPrimary(1);
+        slot.awaitReadable("a1");
+        slot.finish();
+        slot.awaitReadable("a2");
+        writer("a1").awaitWrites();
+        cluster.setNodeTimeout(NODE_TIMEOUT_MILLIS);
     }
 
     private void takeOverBehindAPartition(TestRedisCluster cluster, VirtualNetwork network) throws Exception {

@@ -134,6 +134,11 @@ public final class TestRedisCluster implements AutoCloseable {
                 }));
     }
 
+    /** Sets {@code cluster-node-timeout} on all nodes, until they restart. */
+    public void setNodeTimeout(int millis) {
+        nodes.values().forEach(node -> node.configSet("cluster-node-timeout", String.valueOf(millis)));
+    }
+
     /** Starts the masters, and one agent process for all nodes. Returns once every shard is adopted and healthy. */
     public void startArbiter(int masterCount) throws IOException {
         LoopbackMasters masters = new LoopbackMasters(workDir, masterCount);
