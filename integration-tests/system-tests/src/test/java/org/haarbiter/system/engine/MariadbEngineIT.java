@@ -13,6 +13,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.sql.Connection;
+import java.sql.DriverManager;
 import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.sql.Statement;
@@ -751,6 +752,29 @@ class MariadbEngineIT extends SqlContract {
         }
         newAgent.engine.promote(new PromoteRequest(2, sourcePosition, 0), () -> true, EngineNode.TIMEOUT);
         assertThat(rows(newAgent)).containsExactlyInAnyOrder(1L, 2L);
+    }
+
+    /** A switchover is aborted after the drain, and the agent restarts in between. */
+    @Test
+    void drainBlocksRootUntilTheNextPromotion() throws Exception {
+        startLosslessGroup(2);
+        EngineNode<SqlServer> primary = nodes.get(0);
+        try (Connection program = primary.server.connectAsRoot()) {
+            primary.engine.drain(EngineNode.TIMEOUT);
+            assertThat(program.isValid(0)).isFalse();
+        }
+        assertThatThrownBy(() -> primary.server.executeAsRoot("INSERT INTO app.writes VALUES (1)"))
+                .hasMessageContaining("READ ONLY");
+        primary.close();
+        EngineNode<SqlServer> newAgent = newNode(primary.server, TestAccount.AGENT.password());
+        nodes.set(0, newAgent);
+        newAgent.awaitState(ServerState.RUNNING);
+        try (Connection readOnly = DriverManager.getConnection(primary.server.url(TestAccount.APPLICATION))) {
+            newAgent.engine.promote(new PromoteRequest(2, "", 1), () -> true, EngineNode.TIMEOUT);
+            assertThat(readOnly.isValid(0)).isFalse();
+        }
+        newAgent.write(2);
+        assertThat(rows(newAgent)).containsExactly(2L);
     }
 
     @Test

@@ -22,6 +22,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.FutureTask;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.IntStream;
 import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.ErrantTransactions;
 import org.haarbiter.agent.engine.FollowRequest;
@@ -448,6 +449,32 @@ class MysqlEngineIT extends SqlContract {
     @Override
     void slowDownRebuild(EngineNode<SqlServer> recipient, EngineNode<SqlServer> donor) throws SQLException {
         recipient.server.executeAsRoot("SET GLOBAL clone_max_data_bandwidth=12");
+    }
+
+    /** The applier's stored position lags behind its parallel workers, and the source is gone, so nothing can be fetched again. */
+    @Test
+    void replicaKilledWhileApplyingKeepsReceivedTransactions() throws Exception {
+        startLosslessGroup(2);
+        EngineNode<SqlServer> source = nodes.get(0);
+        EngineNode<SqlServer> replica = nodes.get(1);
+        replica.server.executeAsRoot("STOP REPLICA SQL_THREAD");
+        source.server.executeAsRoot(IntStream.rangeClosed(1, 1_500)
+                .mapToObj(id -> "INSERT INTO app.writes VALUES (" + id + ")")
+                .toArray(String[]::new));
+        String written = source.probe().applied();
+        source.server.kill9();
+        for (int i = 0; i < 2; i++) {
+            int applied = rows(replica).size();
+            replica.engine.seal(EngineNode.TIMEOUT);
+            replica.await("progress", obs -> rows(replica).size() > Math.min(applied, 1_499));
+            replica.server.restart();
+            replica.server.awaitReady(EngineNode.TIMEOUT);
+            replica.await(
+                    "the relay log",
+                    obs -> obs.state() == ServerState.RUNNING && obs.received().equals(written));
+        }
+        replica.engine.promote(new PromoteRequest(2, written, 0), () -> true, EngineNode.TIMEOUT);
+        assertThat(rows(replica)).hasSize(1_500);
     }
 
     /** This setting is common. After a restart, such a replica may be missing transactions that it acknowledged. */
