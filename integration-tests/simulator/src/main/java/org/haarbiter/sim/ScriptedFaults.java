@@ -35,7 +35,9 @@ final class ScriptedFaults {
         /** The link of a primary without acks is down for about a lease, while its clients write. */
         LINK_PAUSES,
         /** The process of a primary without acks is paused while its replicas are behind, until just before it would be killed. */
-        PROCESS_PAUSES;
+        PROCESS_PAUSES,
+        /** The agent of a primary without acks freezes, and its host is partitioned. */
+        AGENT_FREEZES;
 
         static Script of(long seed) {
             return values()[(int) ((seed - SeedRange.SCRIPTED.firstSeed) % values().length)];
@@ -47,7 +49,7 @@ final class ScriptedFaults {
                 case REDIS_PRIMARY_RESTARTS, REDIS_REPLICA_RESTARTS -> ReplicationProtocol.REDIS;
                 case SHORT_LEASE_EXPIRES, DRAIN_HANGS, LINK_PAUSES, PROCESS_PAUSES ->
                     random.percent(50) ? ReplicationProtocol.REDIS : sql;
-                case BUSY_PRIMARY_LOSES_AGENT, ADVANCED_REPLICA_APPLIES_SLOWLY -> sql;
+                case BUSY_PRIMARY_LOSES_AGENT, AGENT_FREEZES, ADVANCED_REPLICA_APPLIES_SLOWLY -> sql;
                 case HOLDER_IS_FENCED -> ReplicationProtocol.MYSQL;
             };
             boolean lossless = this == ADVANCED_REPLICA_APPLIES_SLOWLY || this == HOLDER_IS_FENCED;
@@ -122,6 +124,10 @@ final class ScriptedFaults {
                 primary.probeFault = new ProbeFaults.Fault(ProbeFaults.Kind.STALLED, END_NANOS);
                 faults.restartAgent(group.agent(primary.name));
                 schedule(100, 700, () -> faults.isolate(primary.name, false));
+            }
+            case AGENT_FREEZES -> {
+                faults.freezeAgent(group.agent(primary.name), random.millis(4_000, 6_000));
+                faults.isolate(primary.name, false);
             }
             case DRAIN_HANGS -> faults.hangDuringDrain(group, primary, first);
             case ADVANCED_REPLICA_APPLIES_SLOWLY -> {

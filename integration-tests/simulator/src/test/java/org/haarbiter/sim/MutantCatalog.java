@@ -837,11 +837,12 @@ final class MutantCatalog {
                     "clock.nanos() + AgentTimeouts.nanos(currentGoal.leaseMillis())",
                     12_000),
             mutant(
+                    Script.AGENT_FREEZES,
                     "the watchdog has its long timeout on a primary",
+                    SPLIT_BRAIN,
                     agent("FencingPolicy"),
                     "return leased || (writable && goal.role() != TargetRole.OBSERVE);",
-                    "return !leased && writable && goal.role() != TargetRole.OBSERVE;",
-                    12_000),
+                    "return !leased && writable && goal.role() != TargetRole.OBSERVE;"),
             mutant(
                     "an inherited lease counts from the new agent's start",
                     agent("FencingPolicy"),
