@@ -123,7 +123,9 @@ class OverloadIT {
             assertThat(pids).as("agents started").hasSize(1);
             systemd.stop();
         }
+        int logged = log(replica).length();
         cluster.agent(replica).start();
+        awaitLogged(replica, logged, "step Follow done");
     }
 
     @Test
@@ -172,8 +174,12 @@ class OverloadIT {
         Path file = cluster.agents().configFile(member);
         Files.writeString(file, edit.apply(Files.readString(file)));
         ServerBinaries.run("sh", "-c", "kill -HUP " + cluster.agent(member).pid());
+        awaitLogged(member, logged, message);
+    }
+
+    private static void awaitLogged(String member, int offset, String message) {
         Polling.await("the agent logs '" + message + "'", TIMEOUT)
-                .until(() -> log(member).indexOf(message, logged) >= 0);
+                .until(() -> log(member).indexOf(message, offset) >= 0);
     }
 
     private static String log(String member) throws IOException {
