@@ -235,7 +235,9 @@ final class DataCompleteness {
             catchUpTarget = goal.primaryPosition();
             catchUpEpoch = goal.epoch();
         }
-        caughtUp = covers(current.applied(), catchUpTarget);
+        // Before its first write, a Redis primary's position is in the previous history, which a restarted replica has
+        // forgotten.
+        caughtUp = covers(current.applied(), catchUpTarget) || covers(current.applied(), goal.primaryPosition());
     }
 
     /**
