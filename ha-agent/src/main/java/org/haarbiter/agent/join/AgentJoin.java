@@ -6,6 +6,7 @@ import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.SecureRandom;
+import java.util.ArrayList;
 import java.util.Base64;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -85,7 +86,7 @@ final class AgentJoin {
                     unit,
                     process.user(),
                     options.name("--account-prefix", "ha"),
-                    dataDirectory(setup),
+                    unitPath(setup.dataDirectory()),
                     setup.configTarget());
             JoinClient client = JoinClient.connect(master, token);
             AgentLayout layout = new AgentLayout(client.group());
@@ -209,6 +210,8 @@ final class AgentJoin {
         }
         requireFree(InetAddress.getLoopbackAddress(), METRICS_PORT + portOffset);
 
+        String dropIn = dropIn(layout, process, setup);
+
         AgentEnrollment enrollment = enroll(client, layout, server, member, host);
         Credentials agent = new Credentials(server.agentUser(), newPassword());
         setup.install(agent, changes);
@@ -220,7 +223,7 @@ final class AgentJoin {
                 () -> ReplicationAccount.managed(server.replicationUser(), new TlsDirectory(layout.tlsDirectory()))
                         .store(enrollment.secretGeneration(), enrollment.groupSecret()));
         RootHelper.install(layout, server.user(), changes);
-        changes.write(layout.dropIn(), dropIn(layout, process, setup));
+        changes.write(layout.dropIn(), dropIn);
         // Last, because this file marks the join as complete.
         changes.writeForGroup(
                 layout.settings(),
@@ -276,19 +279,24 @@ final class AgentJoin {
         return "Ha1-Zq7_" + Base64.getUrlEncoder().encodeToString(random);
     }
 
-    private static String dataDirectory(ServerSetup setup) throws JoinException {
-        String data = setup.dataDirectory().toString();
+    private static String unitPath(Path directory) throws JoinException {
+        String path = directory.toString();
         // The server reports this path, and must not be able to add lines to a unit.
-        if (!data.matches("/[^\\p{Cntrl}\"\\\\%]*")) {
-            throw new JoinException("The data directory '" + data
+        if (!path.matches("/[^\\p{Cntrl}\"\\\\%]*")) {
+            throw new JoinException("The server's directory '" + path
                     + "' must be absolute, without quotes, backslashes and percent signs.");
         }
-        return data;
+        return path;
     }
 
     private static String dropIn(AgentLayout layout, ListeningProcess process, ServerSetup setup)
             throws IOException, JoinException {
-        String data = dataDirectory(setup);
+        List<String> more = new ArrayList<>(setup.unitSettings());
+        for (Path directory : setup.logDirectories()) {
+            if (!directory.startsWith(setup.dataDirectory())) {
+                more.add("ReadWritePaths=\"-" + unitPath(directory) + "\"");
+            }
+        }
         return HEADER
                 + """
                 [Unit]
@@ -306,8 +314,8 @@ final class AgentJoin {
                                 process.user(),
                                 process.group(),
                                 layout.stateDirectory().getFileName(),
-                                data)
-                + setup.unitSettings().stream().map(line -> line + "\n").collect(Collectors.joining());
+                                unitPath(setup.dataDirectory()))
+                + more.stream().map(line -> line + "\n").collect(Collectors.joining());
     }
 
     private String settings(

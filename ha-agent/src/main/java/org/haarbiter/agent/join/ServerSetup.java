@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import org.haarbiter.common.join.JoinException;
 import org.haarbiter.common.settings.Credentials;
 
@@ -20,6 +21,11 @@ interface ServerSetup extends AutoCloseable {
     int port();
 
     Path dataDirectory();
+
+    /** The other directories whose disks the agent tests. */
+    default Set<Path> logDirectories() throws JoinException {
+        return Set.of();
+    }
 
     /** Where the server's settings go: the operands for {@link ServerSetups#installer}. Changes nothing. */
     List<String> configTarget() throws IOException, JoinException;

@@ -10,10 +10,12 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.haarbiter.agent.daemon.AgentSettings;
 import org.haarbiter.agent.engine.mysql.SqlEngineSettings;
+import org.haarbiter.agent.engine.mysql.checks.ServerDirectories;
 import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
@@ -115,6 +117,11 @@ final class SqlServerSetup implements ServerSetup {
     @Override
     public Path dataDirectory() {
         return Path.of(variables.variable("datadir"));
+    }
+
+    @Override
+    public Set<Path> logDirectories() throws JoinException {
+        return ServerDirectories.critical(query(ServerDirectories.SQL));
     }
 
     @Override

@@ -70,6 +70,8 @@ final class LibC {
 
     static native int geteuid();
 
+    static native String strerror(int errno);
+
     static native int clock_gettime(int clock, Pointer timespec) throws LastErrorException;
 
     /** The ID of the clock that counts a process's CPU time, as clock_getcpuclockid(3) computes it on Linux. */

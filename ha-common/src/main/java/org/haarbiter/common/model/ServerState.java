@@ -12,11 +12,10 @@ public enum ServerState {
     /** The process exists but is not listening yet: it is initializing, in crash recovery, or loading data. */
     STARTING,
     /**
-     * The server responds on an open connection but rejects clients or writes: too many connections, or a full or
-     * read-only disk.
+     * The server responds on an open connection but rejects clients or writes: too many connections, or a full disk.
      */
     REJECTING,
-    /** The process exists and may accept connections, but does not respond. */
+    /** The process exists and may accept connections, but does not respond, or its disk has failed. */
     HUNG,
     /** The process has exited or is exiting, and cannot execute any more instructions. */
     DEAD

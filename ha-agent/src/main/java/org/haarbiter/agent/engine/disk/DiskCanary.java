@@ -13,6 +13,7 @@ import java.nio.file.Path;
 import java.nio.file.attribute.UserPrincipal;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
+import org.haarbiter.agent.process.DiskErrors;
 import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
@@ -32,6 +33,8 @@ public final class DiskCanary implements AutoCloseable {
     private static final int BLOCK_BYTES = 4096;
     private static final long INTERVAL_NANOS = 1_000_000_000;
     private static final long MIN_FREE_BYTES = 1 << 20;
+    /** A single I/O error, as when a storage path fails over, must not cause a failover. */
+    private static final int FAILED_DISK_WRITES = 3;
 
     private final Path directory;
     private final Path file;
@@ -46,12 +49,31 @@ public final class DiskCanary implements AutoCloseable {
 
     private volatile boolean everSucceeded;
     private volatile @Nullable String writeError;
+    private volatile @Nullable DiskFailure persistentError;
     private volatile @Nullable Problem unavailable;
 
     private volatile @Nullable Problem rootProblem;
 
-    /** A disk failure and the server state that it implies. */
-    public record DiskFailure(ServerState state, String detail) {}
+    /** A disk failure and its evidence. */
+    public record DiskFailure(Kind kind, String detail) {
+        /** How the disk fails. */
+        public enum Kind {
+            /** It is full, or has had an error that may pass. */
+            REJECTS_WRITES,
+            /** It keeps returning I/O errors, or has become read-only. */
+            FAILED,
+            /** A write does not return. */
+            HUNG
+        }
+
+        /**
+         * The server state that this implies. A failed disk does not recover while clients wait, so its primary is replaced like a hung one.
+         * Once that server is fenced it counts as responding, so that its agent can confirm the fence.
+         */
+        public ServerState state(boolean primary) {
+            return kind == Kind.HUNG || (kind == Kind.FAILED && primary) ? ServerState.HUNG : ServerState.REJECTING;
+        }
+    }
 
     /**
      * Creates the canary. Nothing is written before {@link #start}.
@@ -77,12 +99,24 @@ public final class DiskCanary implements AutoCloseable {
         long elapsedMillis = startNanos == 0 ? 0 : (System.nanoTime() - startNanos) / 1_000_000;
         if (elapsedMillis >= diskTimeoutMillis) {
             return new DiskFailure(
-                    ServerState.HUNG,
+                    DiskFailure.Kind.HUNG,
                     "the disk of " + directory + " is not responding: a write of 4 KiB has taken " + elapsedMillis
                             + " ms (must be less than " + diskTimeoutMillis + ")");
         }
         String error = writeError;
-        return error == null ? null : new DiskFailure(ServerState.REJECTING, error);
+        if (error == null) {
+            return null;
+        }
+        DiskFailure persistent = persistentError;
+        return persistent != null ? persistent : new DiskFailure(DiskFailure.Kind.REJECTS_WRITES, error);
+    }
+
+    /**
+     * The failure if the latest writes have all found the disk failed or read-only; otherwise null. Unlike {@link #failure}, this needs other
+     * evidence, because the directory may always have been read-only in the agent's sandbox.
+     */
+    public @Nullable DiskFailure persistentError() {
+        return persistentError;
     }
 
     /** Why the disk cannot be monitored; null if it is monitored. */
@@ -97,7 +131,9 @@ public final class DiskCanary implements AutoCloseable {
 
     private void run() {
         FileStore store = null;
+        int failedWrites = 0;
         while (!closed) {
+            DiskFailure failedDisk = null;
             writeStartNanos = System.nanoTime();
             try {
                 if (adopted.getAsBoolean()) {
@@ -134,12 +170,16 @@ public final class DiskCanary implements AutoCloseable {
             } catch (AccessDeniedException | NoSuchFileException e) {
                 unavailable = notMonitoredProblem(e.toString());
             } catch (IOException e) {
+                String error = "the disk of " + directory + " failed a write of 4 KiB: " + e.getMessage();
+                failedDisk = DiskErrors.isFailedDisk(e) ? new DiskFailure(DiskFailure.Kind.FAILED, error) : null;
                 if (everSucceeded) {
-                    writeError = "the disk of " + directory + " failed a write of 4 KiB: " + e.getMessage();
+                    writeError = error;
                 } else {
                     unavailable = notMonitoredProblem(String.valueOf(e.getMessage()));
                 }
             }
+            failedWrites = failedDisk == null ? 0 : Math.min(FAILED_DISK_WRITES, failedWrites + 1);
+            persistentError = failedWrites == FAILED_DISK_WRITES ? failedDisk : null;
             writeStartNanos = 0;
             LockSupport.parkNanos(this, INTERVAL_NANOS);
         }
@@ -149,7 +189,7 @@ public final class DiskCanary implements AutoCloseable {
         return Problem.warning(
                 ProblemCode.DISK_NOT_MONITORED,
                 "The disk is not monitored, because the agent cannot write " + file + ": " + error + ".",
-                "Run the agent as the server's user, and check data-directory.");
+                "Run the agent as the server's user, and check data-directory and the ReadWritePaths of its unit.");
     }
 
     /**

@@ -89,7 +89,9 @@ public final class SecondaryDiskMonitor implements AutoCloseable {
         List<Problem> found = new ArrayList<>();
         // If a canary has no write access, as in a unit with restricted ReadWritePaths, check free space instead.
         canaries.forEach((directory, canary) -> {
-            if (canary.unavailable() != null) {
+            Problem unavailable = canary.unavailable();
+            if (unavailable != null) {
+                found.add(unavailable);
                 checkFreeSpace(directory, found);
             }
         });

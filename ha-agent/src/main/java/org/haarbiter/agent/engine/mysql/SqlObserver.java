@@ -262,7 +262,7 @@ final class SqlObserver implements AutoCloseable {
         DiskCanary.DiskFailure failure = canary.failure() == null ? diskMonitor.failure() : canary.failure();
         String limitMessage = agentRejection != null || status == null ? agentRejection : checkConnectionLimit(status);
         if (failure != null) {
-            state = failure.state();
+            state = failure.state(probe.writable());
             detail = failure.detail();
         } else if (limitMessage != null) {
             state = ServerState.REJECTING;

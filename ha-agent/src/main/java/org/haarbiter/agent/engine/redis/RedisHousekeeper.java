@@ -15,7 +15,6 @@ import org.haarbiter.agent.process.ConnectionReset;
 import org.haarbiter.common.model.ConfigSnapshot;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
-import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.os.DaemonThreads;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -277,19 +276,29 @@ final class RedisHousekeeper implements AutoCloseable {
         return lastResult.configSnapshot();
     }
 
-    /** The current disk failure; null if there is none. Only a server with an append-only file depends on the disk. */
-    synchronized DiskCanary.@Nullable DiskFailure diskFailure(ServerInfo info) {
+    /**
+     * The current disk failure; null if there is none. Without an append-only file, a server depends on the disk only once a snapshot has
+     * failed.
+     *
+     * @param stoppedBySnapshot true if the server rejects writes because of a failed snapshot, or would as a primary
+     */
+    synchronized DiskCanary.@Nullable DiskFailure diskFailure(ServerInfo info, boolean stoppedBySnapshot) {
         DiskCanary activeCanary = canary;
-        if (activeCanary == null || !info.persistence().aofEnabled()) {
+        if (activeCanary == null || !(info.persistence().aofEnabled() || stoppedBySnapshot)) {
             return null;
         }
         if (!canaryStarted) {
             canaryStarted = true;
             activeCanary.start();
         }
+        if (!info.persistence().aofEnabled()) {
+            return activeCanary.persistentError();
+        }
         DiskCanary.DiskFailure failure = activeCanary.failure();
         // A replica keeps working in memory, and the source's writes do not wait for its disk.
-        return failure != null && !info.primary() && failure.state() == ServerState.REJECTING ? null : failure;
+        return failure != null && !info.primary() && failure.kind() == DiskCanary.DiskFailure.Kind.REJECTS_WRITES
+                ? null
+                : failure;
     }
 
     private void run() {

@@ -194,14 +194,14 @@ final class RedisProbe extends RedisServerProbe {
         ServerState state = ServerState.RUNNING;
         String detail = "";
         String rejection = rejectionReason(info, config);
-        DiskCanary.DiskFailure disk = housekeeper.diskFailure(info);
+        DiskCanary.DiskFailure disk = housekeeper.diskFailure(info, stopsOnFailedSnapshot(info, config));
         if (info.loading()) {
             state = ServerState.STARTING;
             detail = info.syncing()
                     ? "the server is loading the full resync from " + info.source()
                     : "the server is loading its data from disk";
         } else if (disk != null) {
-            state = disk.state();
+            state = disk.state(info.primary());
             detail = disk.detail();
         } else if (rejection != null) {
             state = ServerState.REJECTING;
