@@ -1,5 +1,6 @@
 package org.haarbiter.agent.core;
 
+import org.haarbiter.common.model.SwitchoverRequest;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SortedMap;
@@ -767,7 +768,8 @@ public final class AgentCore {
                         prober.unreachableEpoch(),
                         failure == null ? "" : failure.message(),
                         reconciler.acksDisabled(server, currentGoal),
-                        kills),
+                        kills,
+                        SwitchoverRequest.NONE),
                 host.watchdog(),
                 server.node(),
                 host.usage(),

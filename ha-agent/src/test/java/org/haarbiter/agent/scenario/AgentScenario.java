@@ -383,7 +383,8 @@ final class AgentScenario {
                         driftPending,
                         peerList(peers, peerLease),
                         replicated,
-                        writerId);
+                        writerId,
+                        false);
             case REPLICA ->
                 new RoleGoal.Replica(
                         Objects.requireNonNull(source),

@@ -12,6 +12,7 @@ import java.util.List;
  * @param commandFailure why the agent's last command to the server failed, as a sentence; empty if it did not
  * @param acksDisabled true if the server replicates without acks, as the goal with this stamp says
  * @param kills the latest kills of the server, oldest first
+ * @param switchoverRequest why the member should not be the primary
  */
 public record AgentStatus(
         EpochStamp stamp,
@@ -19,18 +20,26 @@ public record AgentStatus(
         long primaryUnreachableEpoch,
         String commandFailure,
         boolean acksDisabled,
-        List<ServerKill> kills) {
+        List<ServerKill> kills,
+        SwitchoverRequest switchoverRequest) {
     public AgentStatus {
         kills = List.copyOf(kills);
     }
 
-    /** The status of an agent that has never killed its server. */
+    /** The status of an agent that has never killed its server, and requests no switchover. */
     public AgentStatus(
             EpochStamp stamp,
             long requestedLeaseMillis,
             long primaryUnreachableEpoch,
             String commandFailure,
             boolean acksDisabled) {
-        this(stamp, requestedLeaseMillis, primaryUnreachableEpoch, commandFailure, acksDisabled, List.of());
+        this(
+                stamp,
+                requestedLeaseMillis,
+                primaryUnreachableEpoch,
+                commandFailure,
+                acksDisabled,
+                List.of(),
+                SwitchoverRequest.NONE);
     }
 }

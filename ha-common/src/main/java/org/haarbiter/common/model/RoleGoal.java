@@ -50,6 +50,7 @@ public sealed interface RoleGoal {
      * @param peers the members that may extend the lease when no master does
      * @param replicated a position with stalled commits that enough replicas have received, so that they may complete; empty for none
      * @param writerId the server ID that the log has for the primary's writes; empty if it is unknown, or a running server cannot change it
+     * @param switchoverStarted true if a switchover to another member has started, although this one is still writable
      */
     record Primary(
             String position,
@@ -58,11 +59,12 @@ public sealed interface RoleGoal {
             boolean driftPending,
             PeerList peers,
             String replicated,
-            String writerId)
+            String writerId,
+            boolean switchoverStarted)
             implements RoleGoal {
-        /** A goal without a drift or stalled commits, and for any server ID. */
+        /** A goal without a drift, stalled commits or a switchover, and for any server ID. */
         public Primary(String position, long leaseMillis, int requiredAcks, PeerList peers) {
-            this(position, leaseMillis, requiredAcks, false, peers, "", "");
+            this(position, leaseMillis, requiredAcks, false, peers, "", "", false);
         }
 
         @Override

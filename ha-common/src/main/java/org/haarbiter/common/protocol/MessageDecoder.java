@@ -44,6 +44,7 @@ import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ServerStatus;
 import org.haarbiter.common.model.Severity;
 import org.haarbiter.common.model.ShardStatus;
+import org.haarbiter.common.model.SwitchoverRequest;
 import org.haarbiter.common.model.TargetRole;
 import org.haarbiter.common.model.VirtualIpStatus;
 import org.haarbiter.common.model.WatchdogStatus;
@@ -457,7 +458,8 @@ public final class MessageDecoder {
                         message.getCommandFailure(),
                         WireLimits.MAX_PROBLEM_TEXT),
                 message.getAcksDisabled(),
-                kills(message.getKillsList()));
+                kills(message.getKillsList()),
+                switchoverRequest(message));
     }
 
     private static List<ServerKill> kills(List<ServerKillMessage> messages) throws WireException {
@@ -472,6 +474,18 @@ public final class MessageDecoder {
                     bounded("report.agent_status.kills.reason", kill.getReason(), WireLimits.MAX_PROBLEM_TEXT)));
         }
         return kills;
+    }
+
+    private static SwitchoverRequest switchoverRequest(AgentStatusMessage message) throws WireException {
+        return switch (message.getSwitchoverRequest()) {
+            case REQUEST_NONE -> SwitchoverRequest.NONE;
+            case REQUEST_SERVER_STOP -> SwitchoverRequest.SERVER_STOP;
+            case REQUEST_AGENT_STOP -> SwitchoverRequest.AGENT_STOP;
+            case REQUEST_VIRTUAL_IP_UNAVAILABLE -> SwitchoverRequest.VIRTUAL_IP_UNAVAILABLE;
+            case UNRECOGNIZED ->
+                throw new WireException(
+                        "report.agent_status.switchover_request", message.getSwitchoverRequestValue(), "0 to 3");
+        };
     }
 
     private static EpochStamp stamp(String field, EpochStampMessage message) throws WireException {
@@ -617,7 +631,8 @@ public final class MessageDecoder {
                 message.getDriftPending(),
                 peers(message.getPeers()),
                 goalPosition("primary.replicated", message.getReplicated()),
-                writerId(message.getWriterId()));
+                writerId(message.getWriterId()),
+                message.getSwitchoverStarted());
     }
 
     /** The agent puts it into a statement. */

@@ -32,6 +32,7 @@ import org.haarbiter.common.model.ServerKill;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.Severity;
 import org.haarbiter.common.model.ShardStatus;
+import org.haarbiter.common.model.SwitchoverRequest;
 import org.haarbiter.common.model.WatchdogStatus;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.model.text.TextSanitizer;
@@ -188,6 +189,7 @@ public final class MessageEncoder {
                 .setPrimaryUnreachableEpoch(status.primaryUnreachableEpoch())
                 .setAcksDisabled(status.acksDisabled())
                 .addAllKills(status.kills().stream().map(MessageEncoder::encode).toList())
+                .setSwitchoverRequest(encode(status.switchoverRequest()))
                 .setCommandFailure(TextSanitizer.truncate(status.commandFailure(), WireLimits.MAX_PROBLEM_TEXT))
                 .build();
     }
@@ -459,6 +461,15 @@ public final class MessageEncoder {
                 .build();
     }
 
+    private static SwitchoverRequestMessage encode(SwitchoverRequest request) {
+        return switch (request) {
+            case NONE -> SwitchoverRequestMessage.REQUEST_NONE;
+            case SERVER_STOP -> SwitchoverRequestMessage.REQUEST_SERVER_STOP;
+            case AGENT_STOP -> SwitchoverRequestMessage.REQUEST_AGENT_STOP;
+            case VIRTUAL_IP_UNAVAILABLE -> SwitchoverRequestMessage.REQUEST_VIRTUAL_IP_UNAVAILABLE;
+        };
+    }
+
     private static ServerStateMessage encode(ServerState state) {
         return switch (state) {
             case UNKNOWN -> ServerStateMessage.STATE_UNKNOWN;
@@ -493,6 +504,7 @@ public final class MessageEncoder {
                 .setLeaseMillis(primary.leaseMillis())
                 .setRequiredAcks(primary.requiredAcks())
                 .setDriftPending(primary.driftPending())
+                .setSwitchoverStarted(primary.switchoverStarted())
                 .setReplicated(primary.replicated())
                 .setWriterId(primary.writerId())
                 .setPeers(encode(primary.peers()));

@@ -40,6 +40,7 @@ import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ServerStatus;
 import org.haarbiter.common.model.Severity;
 import org.haarbiter.common.model.ShardStatus;
+import org.haarbiter.common.model.SwitchoverRequest;
 import org.haarbiter.common.model.TargetRole;
 import org.haarbiter.common.model.VirtualIpStatus;
 import org.haarbiter.common.model.WatchdogStatus;
@@ -118,7 +119,8 @@ public final class RandomMessages {
                         count(),
                         text(200),
                         random.nextBoolean(),
-                        random.nextBoolean() ? List.of() : List.of(new ServerKill(count(), text(200)))),
+                        random.nextBoolean() ? List.of() : List.of(new ServerKill(count(), text(200))),
+                        SwitchoverRequest.values()[random.nextInt(SwitchoverRequest.values().length)]),
                 new WatchdogStatus(pick(WatchdogStatus.Kind.values()), random.nextInt(100_000)),
                 kind.streamed() ? orNull(node()) : null,
                 random.nextBoolean()
@@ -196,7 +198,8 @@ public final class RandomMessages {
                         random.nextBoolean(),
                         peers,
                         position(kind),
-                        Integer.toString(random.nextInt(1_000)));
+                        Integer.toString(random.nextInt(1_000)),
+                        random.nextBoolean());
             case REPLICA ->
                 new RoleGoal.Replica(
                         hostPort(),

@@ -297,7 +297,7 @@ class StateCodecTest {
                 new FleetEntries.SiteEvacuated("north", Evacuation.Action.EVACUATE, 4, "me", "work", 8),
                 new FleetEntries.SiteResumed("north", "me", "done", 8),
                 new FleetEntries.Paused("", "me", "work on all", 9, 60_000),
-                new SwitchEntries.PreparationStarted("g", 1, "b", "c", "me", "test", true, 9),
+                new SwitchEntries.PreparationStarted("g", 1, "b", "c", Trigger.AGENT_REQUEST, "me", "test", true, 9),
                 new SwitchEntries.PreparationAborted("g", 1, "too far behind", 9),
                 new FleetEntries.MasterChanged(
                         "m4 (10.0.0.4:7101)", MasterChange.ADDED, "", "me", "m1's host is old", 9),

@@ -202,7 +202,7 @@ class HookRunnerTest {
     void abortedPreparationRunsAfterHookOnceBeforeHookFinishes() {
         FakeLog log = new FakeLog();
         log.adopt("g");
-        log.apply(new SwitchEntries.PreparationStarted("g", 1, "b", null, "ann", "test", false, 1));
+        log.apply(new SwitchEntries.PreparationStarted("g", 1, "b", null, Trigger.MANUAL, "ann", "test", false, 1));
         HookCall before = HookCall.due(log.state().groups().values()).get(0);
         assertThat(before.environment()).containsEntry("HA_HOOK", "before").containsEntry("HA_EPOCH", "2");
         log.apply(new SwitchEntries.PreparationAborted("g", 1, "too slow", 1));
@@ -222,7 +222,7 @@ class HookRunnerTest {
     void dropsFinishedSwitchWithoutHooks() {
         FakeLog log = new FakeLog();
         log.adopt("g");
-        log.apply(new SwitchEntries.PreparationStarted("g", 1, "b", null, "ann", "test", false, 1));
+        log.apply(new SwitchEntries.PreparationStarted("g", 1, "b", null, Trigger.MANUAL, "ann", "test", false, 1));
         log.apply(new SwitchEntries.PreparationAborted("g", 1, "too slow", 1));
         log.startSwitch("g", false);
         assertThat(log.group("g").pendingHooks().inProgress()).isNotNull();

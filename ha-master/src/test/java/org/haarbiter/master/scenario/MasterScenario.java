@@ -1224,6 +1224,9 @@ final class MasterScenario {
                         ? ""
                         : ", lease " + goal.leaseMillis() + " ms, required acks " + goal.requiredAcks())
                 + (goal.target() instanceof RoleGoal.Primary primary && primary.driftPending() ? ", drift pending" : "")
+                + (goal.target() instanceof RoleGoal.Primary primary && primary.switchoverStarted()
+                        ? ", switchover started"
+                        : "")
                 + (goal.target() instanceof RoleGoal.Primary primary
                                 && !primary.replicated().isEmpty()
                         ? ", releases " + primary.replicated()

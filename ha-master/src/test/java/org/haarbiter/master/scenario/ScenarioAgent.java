@@ -35,6 +35,7 @@ import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ServerStatus;
 import org.haarbiter.common.model.Severity;
 import org.haarbiter.common.model.ShardStatus;
+import org.haarbiter.common.model.SwitchoverRequest;
 import org.haarbiter.common.model.VirtualIpStatus;
 import org.haarbiter.common.model.WatchdogStatus;
 import org.haarbiter.common.model.position.ReplicationProtocol;
@@ -50,7 +51,7 @@ final class ScenarioAgent {
                     + " probed, receiving, applying, source-last-seen, primary-unreachable-epoch, requested-lease, lag, received, applied, sealed-epoch, fenced-epoch,"
                     + " accepted-epoch, writable-epoch, sync-replicas, connections, required-acks, commit-wait, waiting, cancelled, problem-code,"
                     + " history-complete, peer-listener, persisted-epoch, has-stamp, foreign-epoch, peer-lease-granted,"
-                    + " killed, paused, data, errant, blocker, blocker-code, virtual-ip, unsupported, disk-full, warning, info, unreachable, denied, purged,"
+                    + " killed, paused, data, errant, blocker, blocker-code, virtual-ip, requests, unsupported, disk-full, warning, info, unreachable, denied, purged,"
                     + " elected-term, nodes, config-epoch, migrating, primary-failed, primaries, peer-lease-requested, electable, changes, task-error, source-resolves-to, round-trip, priority";
 
     static final int NODE_TIMEOUT_MILLIS = 4_000;
@@ -91,6 +92,7 @@ final class ScenarioAgent {
     private long primaryUnreachableEpoch;
     private boolean acksDisabled;
     private final List<ServerKill> kills = new ArrayList<>();
+    private SwitchoverRequest switchoverRequest = SwitchoverRequest.NONE;
     private long requestedLeaseMillis;
     private boolean sourceLost;
     private long lagMillis;
@@ -347,6 +349,9 @@ final class ScenarioAgent {
             case "errant" -> errantTransactions = value.replace('_', ' ');
             case "blocker" -> blockers = problems(Severity.WARNING, value);
             case "blocker-code" -> blockers = List.of(Problem.critical(ProblemCode.valueOf(value), "A blocker.", ""));
+            case "requests" ->
+                switchoverRequest =
+                        SwitchoverRequest.valueOf(value.toUpperCase(Locale.ROOT).replace('-', '_'));
             case "virtual-ip" -> virtualIps = List.of(value);
             case "unsupported" ->
                 blockers = List.of(Problem.critical(
@@ -581,7 +586,8 @@ final class ScenarioAgent {
                                         ? problems.get(0).message()
                                         : "",
                                 acksDisabled,
-                                kills),
+                                kills,
+                                switchoverRequest),
                         WatchdogStatus.NONE,
                         node(),
                         List.of(),

@@ -158,7 +158,7 @@ public final class CandidateRanking {
                 || (group.members().containsKey(member) && group.hasIpAddress(member));
     }
 
-    private static boolean hasVirtualIpsOfPrimary(GroupSnapshot snapshot, ReceivedReport lastReport) {
+    static boolean hasVirtualIpsOfPrimary(GroupSnapshot snapshot, ReceivedReport lastReport) {
         ReceivedReport primary = snapshot.reportOf(snapshot.adopted().primary());
         return primary == null
                 || lastReport

@@ -15,7 +15,6 @@ import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.SwitchEntries.PreparationAborted;
 import org.haarbiter.master.core.state.SwitchEntries.SwitchStarted;
-import org.haarbiter.master.core.state.Trigger;
 
 /** The preparation phase of a switchover, in which the primary is still writable. */
 final class CatchUpRules {
@@ -97,7 +96,7 @@ final class CatchUpRules {
                 new SwitchStarted(
                         group.name(),
                         group.epoch(),
-                        Trigger.MANUAL,
+                        preparing.trigger(),
                         true,
                         candidate,
                         repointed ? repointedReplica : null,

@@ -6,7 +6,6 @@ import java.util.Map;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.master.core.observed.EligibilityCheck;
 import org.haarbiter.master.core.observed.GroupSnapshot;
-import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.Verdict.Fire;
 import org.haarbiter.master.core.rules.Verdict.Skip;
@@ -21,11 +20,6 @@ import org.jspecify.annotations.Nullable;
 
 /** The rules that move primaries out of an evacuated site, and back, by switchover. */
 public final class EvacuationRules {
-
-    /**
-     * An aborted switchover is retried after this many drain timeouts, because the candidate's lag may be temporary.
-     */
-    private static final int RETRY_DRAIN_TIMEOUTS = 4;
 
     /**
      * The target of a group's move.
@@ -135,12 +129,9 @@ public final class EvacuationRules {
         if (move.target().isEmpty()) {
             return new Skip(message + "; but " + move.problem());
         }
-        long retryNanos = Nanos.ofMillis(
-                (long) RETRY_DRAIN_TIMEOUTS * snapshot.settings().waits().drainTimeoutMillis());
-        if (snapshot.observations().abortedNanos() != Long.MIN_VALUE
-                && snapshot.nowNanos() - snapshot.observations().abortedNanos() < retryNanos) {
-            return new Skip(message + "; a switchover was just aborted and will be retried "
-                    + retryNanos / 1_000_000_000 + " s after that");
+        String retryDelay = SwitchoverInitiator.retryDelay(snapshot);
+        if (retryDelay != null) {
+            return new Skip(message + "; " + retryDelay);
         }
         if (!snapshot.inPriorityOrder() || snapshot.otherSwitches() >= evacuation.parallelism()) {
             return new Skip(message + "; queued: " + snapshot.otherSwitches()

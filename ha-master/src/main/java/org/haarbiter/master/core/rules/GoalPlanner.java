@@ -462,7 +462,8 @@ public final class GoalPlanner {
                         lastReport.hasAcksDrift(group),
                         peers(group, reports, settings),
                         LostAckCheck.replicatedPosition(group, lastReport, reports, term, settings),
-                        writerId(group)),
+                        writerId(group),
+                        group.phase() instanceof Phase.Preparing),
                 "primary of epoch " + group.epoch());
     }
 

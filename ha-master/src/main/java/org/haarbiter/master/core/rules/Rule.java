@@ -129,6 +129,9 @@ public enum Rule {
             "When commits block because no replica can connect to the primary, a replica is promoted, provided that the failover is lossless and another replica can send acks.",
             Scope.NOT_SHARDS,
             IsolatedPrimaryRule::check),
+    SWITCHOVER_REQUESTED(
+            "A switchover starts when the primary's server is about to be stopped, or the primary cannot keep its virtual IP. A cooldown or a change freeze does not delay it.",
+            RequestedSwitchoverRule::check),
     SWITCH_SCHEDULED(
             "A scheduled switchover starts at its scheduled time, and is cancelled if it cannot start within ten minutes.",
             SwitchoverInitiator::checkScheduled),

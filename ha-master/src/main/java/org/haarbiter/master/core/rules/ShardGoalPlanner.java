@@ -34,7 +34,15 @@ final class ShardGoalPlanner {
                     : goal(
                             group,
                             term,
-                            new RoleGoal.Primary("", settings.leaseMillis(), 0, PeerList.NONE),
+                            new RoleGoal.Primary(
+                                    "",
+                                    settings.leaseMillis(),
+                                    0,
+                                    false,
+                                    PeerList.NONE,
+                                    "",
+                                    "",
+                                    group.phase() instanceof Phase.Preparing),
                             "primary of epoch " + group.epoch());
         }
 

@@ -6,6 +6,7 @@ import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ServerVersion;
 import org.haarbiter.master.core.observed.EligibilityCheck;
 import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.Verdict.Fire;
 import org.haarbiter.master.core.rules.Verdict.Skip;
@@ -19,10 +20,16 @@ import org.haarbiter.master.core.state.MembershipStatus;
 import org.haarbiter.master.core.state.OperatorOverrides;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.SwitchEntries;
+import org.haarbiter.master.core.state.Trigger;
 import org.jspecify.annotations.Nullable;
 
 /** Validates and starts switchovers. */
 public final class SwitchoverInitiator {
+    /**
+     * An aborted switchover is retried after this many drain timeouts, because the candidate's lag may be temporary.
+     */
+    private static final int RETRY_DRAIN_TIMEOUTS = 4;
+
     /**
      * Validates a requested switchover.
      *
@@ -152,10 +159,21 @@ public final class SwitchoverInitiator {
                 group.epoch(),
                 candidate,
                 repointedReplica,
+                Trigger.MANUAL,
                 actor,
                 reason,
                 false,
                 snapshot.timestampMillis());
+    }
+
+    /** Why a rule must not start another switchover yet; null if it may. */
+    static @Nullable String retryDelay(GroupSnapshot snapshot) {
+        long retryNanos = Nanos.ofMillis(
+                (long) RETRY_DRAIN_TIMEOUTS * snapshot.settings().waits().drainTimeoutMillis());
+        long abortedNanos = snapshot.observations().abortedNanos();
+        return abortedNanos != Long.MIN_VALUE && snapshot.nowNanos() - abortedNanos < retryNanos
+                ? "a switchover was just aborted and will be retried " + retryNanos / 1_000_000_000 + " s after that"
+                : null;
     }
 
     public static CommandOutcome rejectInProgress(Group group) {

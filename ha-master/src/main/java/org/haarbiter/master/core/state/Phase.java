@@ -98,11 +98,18 @@ public sealed interface Phase {
      *
      * @param candidate the only member that may be selected
      * @param repointedReplica the replica that is repointed to the candidate; null if the primary cannot spare one
+     * @param trigger the cause of the switchover
      * @param actor who requested the switchover
      * @param reason why the switchover was requested
      * @param drill true if the switchover is a drill
      */
-    record Preparing(String candidate, @Nullable String repointedReplica, String actor, String reason, boolean drill)
+    record Preparing(
+            String candidate,
+            @Nullable String repointedReplica,
+            Trigger trigger,
+            String actor,
+            String reason,
+            boolean drill)
             implements Phase {
         @Override
         public Kind kind() {

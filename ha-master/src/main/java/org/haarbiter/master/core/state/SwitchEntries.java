@@ -73,6 +73,7 @@ public final class SwitchEntries {
             long epoch,
             String candidate,
             @Nullable String repointedReplica,
+            Trigger trigger,
             String actor,
             String reason,
             boolean drill,
@@ -81,7 +82,13 @@ public final class SwitchEntries {
         /** The same switchover, as a drill. */
         public PreparationStarted asDrill() {
             return new PreparationStarted(
-                    group, epoch, candidate, repointedReplica, actor, reason, true, timestampMillis);
+                    group, epoch, candidate, repointedReplica, trigger, actor, reason, true, timestampMillis);
+        }
+
+        /** The same switchover, with another cause. */
+        public PreparationStarted withTrigger(Trigger cause) {
+            return new PreparationStarted(
+                    group, epoch, candidate, repointedReplica, cause, actor, reason, drill, timestampMillis);
         }
 
         @Override
@@ -103,7 +110,8 @@ public final class SwitchEntries {
                     : current.maintenance().overrides();
             PendingHooks.Switch prepared = new PendingHooks.Switch(
                     index, epoch + 1, true, false, false, current.primary(), candidate, actor, reason, false, null);
-            Group next = current.withPhase(new Phase.Preparing(candidate, repointedReplica, actor, reason, drill))
+            Group next = current.withPhase(
+                            new Phase.Preparing(candidate, repointedReplica, trigger, actor, reason, drill))
                     .withOverrides(overrides)
                     .withPendingHooks(current.pendingHooks().with(prepared));
             return GroupChange.of(next, reason).by(actor).withDetails(details);

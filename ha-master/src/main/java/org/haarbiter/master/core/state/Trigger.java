@@ -20,6 +20,8 @@ public enum Trigger {
     CANDIDATE_LOST,
     /** The primary failed while it was drained for a switchover. */
     DRAIN_LOST,
+    /** The primary's agent requested a switchover. It neither starts a cooldown nor clears one. */
+    AGENT_REQUEST,
     /** An operator requested the switch. */
     MANUAL;
 

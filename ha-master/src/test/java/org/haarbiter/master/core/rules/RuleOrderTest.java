@@ -74,6 +74,7 @@ class RuleOrderTest {
         assertBefore(
                 Set.of(Rule.PAUSED),
                 Set.of(
+                        Rule.SWITCHOVER_REQUESTED,
                         Rule.SWITCH_SCHEDULED,
                         Rule.DECREASE_ACKS,
                         Rule.SYNC_REPLICAS_LOST,

@@ -1,0 +1,13 @@
+package org.haarbiter.common.model;
+
+/** Why an agent wants another member to be the primary. Only the request of the primary's agent starts a switchover. */
+public enum SwitchoverRequest {
+    /** There is no request. */
+    NONE,
+    /** The service manager is about to stop the server. */
+    SERVER_STOP,
+    /** The agent is stopping without a restart, and its virtual IP addresses would expire. */
+    AGENT_STOP,
+    /** The host cannot serve clients at its virtual IP addresses, and has been unable to for some seconds. */
+    VIRTUAL_IP_UNAVAILABLE
+}

@@ -1,0 +1,77 @@
+package org.haarbiter.master.core.rules;
+
+import java.util.function.Predicate;
+import org.haarbiter.common.model.SwitchoverRequest;
+import org.haarbiter.master.core.observed.EligibilityCheck;
+import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.rules.Verdict.Fire;
+import org.haarbiter.master.core.rules.Verdict.Skip;
+import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.Phase;
+import org.haarbiter.master.core.state.SwitchEntries.PreparationStarted;
+import org.haarbiter.master.core.state.Trigger;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * {@link Rule#SWITCHOVER_REQUESTED}. A member with a request of its own is no candidate, so the role never returns to a member for as long
+ * as its reason lasts. A replica's request has no other effect. Stateless.
+ */
+final class RequestedSwitchoverRule {
+    private RequestedSwitchoverRule() {}
+
+    static Verdict check(GroupSnapshot snapshot) {
+        Group group = snapshot.adopted();
+        ReceivedReport primary = snapshot.healthyPrimary();
+        SwitchoverRequest request = primary == null ? SwitchoverRequest.NONE : requestOf(primary);
+        if (request == SwitchoverRequest.NONE || !(group.phase() instanceof Phase.Steady)) {
+            return new Skip("no healthy primary requests a switchover");
+        }
+        String cause = describe(request, group.primary());
+        // A release may move the role to this member again.
+        if (request == SwitchoverRequest.VIRTUAL_IP_UNAVAILABLE
+                && snapshot.state().runningTransition(group.name()) != null) {
+            return new Skip(cause + "; but an adoption or a release is in progress");
+        }
+        String retryDelay = SwitchoverInitiator.retryDelay(snapshot);
+        if (retryDelay != null) {
+            return new Skip(cause + "; " + retryDelay);
+        }
+        ReceivedReport candidate =
+                bestReplica(snapshot, replica -> CandidateRanking.hasVirtualIpsOfPrimary(snapshot, replica));
+        if (candidate == null && request == SwitchoverRequest.SERVER_STOP) {
+            // The failover after the stop would promote such a member too.
+            candidate = bestReplica(snapshot, replica -> true);
+        }
+        if (candidate == null) {
+            return new Skip(cause + "; but no replica could take over" + EligibilityCheck.describeIneligible(snapshot));
+        }
+        CommandOutcome outcome = SwitchoverInitiator.prepare(snapshot, candidate, "rule SWITCHOVER_REQUESTED", cause);
+        return outcome.entry() instanceof PreparationStarted started
+                ? new Fire(started.withTrigger(Trigger.AGENT_REQUEST), cause)
+                : new Skip(cause + "; but " + outcome.message());
+    }
+
+    private static @Nullable ReceivedReport bestReplica(GroupSnapshot snapshot, Predicate<ReceivedReport> filter) {
+        return CandidateRanking.bestReplica(snapshot, member -> {
+            ReceivedReport replica = snapshot.reportOf(member.name());
+            return replica != null
+                    && requestOf(replica) == SwitchoverRequest.NONE
+                    && EligibilityCheck.policyExclusion(snapshot, member) == null
+                    && filter.test(replica);
+        });
+    }
+
+    private static SwitchoverRequest requestOf(ReceivedReport member) {
+        return member.report().agentStatus().switchoverRequest();
+    }
+
+    private static String describe(SwitchoverRequest request, String primary) {
+        return switch (request) {
+            case SERVER_STOP -> "the server of " + primary + " is about to be stopped";
+            case AGENT_STOP -> "the agent of " + primary + ", which holds the virtual IP, is stopping";
+            case VIRTUAL_IP_UNAVAILABLE -> primary + " cannot serve clients at the virtual IP";
+            case NONE -> throw new IllegalArgumentException("there is no request");
+        };
+    }
+}
