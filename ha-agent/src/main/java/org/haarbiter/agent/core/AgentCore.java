@@ -1,6 +1,5 @@
 package org.haarbiter.agent.core;
 
-import org.haarbiter.common.model.SwitchoverRequest;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SortedMap;
@@ -769,7 +768,7 @@ public final class AgentCore {
                         failure == null ? "" : failure.message(),
                         reconciler.acksDisabled(server, currentGoal),
                         kills,
-                        SwitchoverRequest.NONE),
+                        host.switchoverRequest()),
                 host.watchdog(),
                 server.node(),
                 host.usage(),

@@ -8,6 +8,7 @@ import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.PreparationStatus;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ResourceUsage;
+import org.haarbiter.common.model.SwitchoverRequest;
 import org.haarbiter.common.model.VirtualIpStatus;
 import org.haarbiter.common.model.WatchdogStatus;
 import org.jspecify.annotations.Nullable;
@@ -15,6 +16,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * The parts of a {@link MemberReport} that the agent's daemon determines outside the core and the engine's probes.
  *
+ * @param switchoverRequest why the member should not be the primary
  * @param connectivityFailures the members that the server could not replicate from, by name
  * @param blockers promotion blockers in addition to the engine's
  * @param problems problems in addition to those of the engine and the core
@@ -24,6 +26,7 @@ public record HostStatus(
         List<ResourceUsage> usage,
         @Nullable PreparationStatus preparation,
         VirtualIpStatus virtualIps,
+        SwitchoverRequest switchoverRequest,
         SortedMap<String, ConnectivityFailure> connectivityFailures,
         List<Problem> blockers,
         List<Problem> problems) {
@@ -33,6 +36,7 @@ public record HostStatus(
             List.of(),
             null,
             VirtualIpStatus.NONE,
+            SwitchoverRequest.NONE,
             Collections.emptySortedMap(),
             List.of(),
             List.of());

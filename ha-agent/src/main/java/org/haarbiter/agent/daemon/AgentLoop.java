@@ -91,7 +91,7 @@ public final class AgentLoop implements AutoCloseable {
     private final Path exportDirectory;
     private volatile @Nullable String rebuildProgress;
 
-    /** The core's goal, for the rebuild's thread. */
+    /** The core's goal, for other threads. */
     private volatile @Nullable Goal latestGoal;
 
     private final EventExecutor eventLoop;
@@ -284,6 +284,12 @@ public final class AgentLoop implements AutoCloseable {
     /** The last report sent to a master; null before the first heartbeat. Thread-safe. */
     public @Nullable MemberReport latestReport() {
         return latestReport;
+    }
+
+    /** The current goal; null before the first. Thread-safe. */
+    @Nullable
+    Goal latestGoal() {
+        return latestGoal;
     }
 
     /**

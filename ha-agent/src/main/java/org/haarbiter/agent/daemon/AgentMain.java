@@ -40,6 +40,9 @@ public final class AgentMain {
               before-start DATA-DIRECTORY
                                  Wait for at most 30 s while the agent truncates a crashed MySQL primary's binary log.
                                  For ExecStartPre in the server's unit. It does not take --config.
+              before-stop STATE-DIRECTORY
+                                 If the agent's server is the primary, request a switchover and wait for at most 60 s.
+                                 For a unit that stops before the server's. It does not take --config.
               watchdog           Kill the agent if it hangs, and fence its server unless it stopped gracefully. Replaces
                                  the systemd unit; run it in a container of its own, with the agent's settings.
               help               Show this help.
@@ -54,7 +57,7 @@ public final class AgentMain {
 
             Exit codes:
               0   success
-              1   the agent cannot start, or cannot fence the server
+              1   the agent cannot start, cannot fence the server, or does not respond to before-stop
               2   invalid command line or settings
               8   check found warnings
               9   check found critical problems

@@ -7,17 +7,22 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import org.haarbiter.agent.core.AgentCore;
 import org.haarbiter.agent.core.AgentTimeouts;
 import org.haarbiter.agent.core.HostStatus;
 import org.haarbiter.agent.core.MemberIdentity;
+import org.haarbiter.agent.core.SwitchoverWait;
 import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.LogTruncator;
 import org.haarbiter.agent.engine.ManagedAccounts;
@@ -39,6 +44,7 @@ import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.Roster;
 import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.SwitchoverRequest;
 import org.haarbiter.common.model.TargetRole;
 import org.haarbiter.common.model.VirtualIpStatus;
 import org.haarbiter.common.model.WatchdogStatus;
@@ -74,6 +80,11 @@ public final class AgentNode implements AutoCloseable {
 
     private static final Duration STOP_TIMEOUT = Duration.ofSeconds(5);
 
+    /** How long a planned stop waits at least for a switchover to start. It covers a leader election. */
+    private static final int MIN_SWITCHOVER_IDLE_MILLIS = 5_000;
+
+    private static final long SWITCHOVER_POLL_NANOS = 10_000_000;
+
     private final Engine engine;
     private final EpochFile epochFile;
     private final ExecutorService epochWriter;
@@ -85,6 +96,8 @@ public final class AgentNode implements AutoCloseable {
     private final @Nullable CertificateReloader certificateReloader;
     private final WatchdogReporter watchdog;
     private final int heartbeatIntervalMillis;
+    private final int switchoverIdleMillis;
+    private final Queue<SwitchoverRequest> plannedStops = new ConcurrentLinkedQueue<>();
     private final LeaseHandoverFile leaseHandover;
     private final MarkerFile completenessFile;
     private final MarkerFile replicationFile;
@@ -180,6 +193,7 @@ public final class AgentNode implements AutoCloseable {
 
         this.watchdog = watchdog;
         this.heartbeatIntervalMillis = timing.heartbeatIntervalMillis();
+        this.switchoverIdleMillis = Math.max(MIN_SWITCHOVER_IDLE_MILLIS, timing.leaseMillis());
         this.epochFile = new EpochFile(stateDirectory);
         this.storedStamp = epochFile.read();
         ReplicationProtocol kind = engine.capabilities().protocol();
@@ -524,9 +538,55 @@ public final class AgentNode implements AutoCloseable {
                 usageSampler.usage(),
                 preparation.status(server.instance()),
                 virtualIps == null ? VirtualIpStatus.NONE : virtualIps.status(),
+                switchoverRequest(),
                 connectivityChecker.connectivityFailures(),
                 blockers,
                 problems);
+    }
+
+    private SwitchoverRequest switchoverRequest() {
+        SwitchoverRequest stop = plannedStops.peek();
+        if (stop != null) {
+            return stop;
+        }
+        return virtualIps != null && virtualIps.needsSwitchover()
+                ? SwitchoverRequest.VIRTUAL_IP_UNAVAILABLE
+                : SwitchoverRequest.NONE;
+    }
+
+    /**
+     * Requests a switchover before a planned stop if this member is the primary, and waits for it while the agent keeps running. Thread-safe.
+     *
+     * @return the outcome, as a sentence
+     */
+    String switchOverBefore(SwitchoverRequest stop, Duration timeout) {
+        SwitchoverWait wait = new SwitchoverWait(switchoverIdleMillis, timeout.toMillis(), Ticker.SYSTEM.nanos());
+        Supplier<SwitchoverWait.@Nullable Outcome> poll =
+                () -> wait.poll(loop.latestGoal(), loop.latestReport(), Ticker.SYSTEM.nanos());
+        SwitchoverWait.Outcome outcome = poll.get();
+        if (outcome == null) {
+            LOG.info("requesting a switchover before the stop");
+            plannedStops.add(stop);
+            while (outcome == null) {
+                LockSupport.parkNanos(SWITCHOVER_POLL_NANOS);
+                outcome = poll.get();
+            }
+            plannedStops.remove(stop);
+        }
+        return switch (outcome) {
+            case NOT_NEEDED -> "No switchover is needed: the server is not the running primary of an adopted group.";
+            case SWITCHED -> "Another member has taken over as the primary.";
+            case TIMED_OUT ->
+                "Stopping the primary without a switchover: "
+                        + (mastersConnected() == 0
+                                ? "no master is reachable."
+                                : "the group is paused, or no replica could take over in time.");
+        };
+    }
+
+    /** True if the agent has assigned virtual IP addresses to its host. Thread-safe. */
+    boolean holdsVirtualIp() {
+        return virtualIps != null && virtualIps.status().held();
     }
 
     private List<Problem> daemonProblems() {

@@ -3,6 +3,7 @@ package org.haarbiter.agent.daemon;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -42,6 +43,8 @@ final class AgentProcess {
     /** Longer than an agent's own timeout for a graceful stop. */
     private static final long STOP_TIMEOUT_MILLIS = 6_000;
 
+    /** Together with {@link #STOP_TIMEOUT_MILLIS} and a query of systemd, less than the unit's TimeoutStopSec. */
+    private static final Duration SWITCHOVER_TIMEOUT = Duration.ofSeconds(15);
     /** How long a stopped agent may take to release its ports. */
     private static final long CLOSE_TIMEOUT_MILLIS = 500;
 
@@ -282,6 +285,7 @@ final class AgentProcess {
      * With several agents, a hung one must not use up the others' remaining leases. Thread-safe.
      */
     boolean stop() {
+        moveVirtualIps();
         unit.notifier().notifyStopping();
         List<AgentSupervisor> active = new ArrayList<>();
         long timeoutMillis = STOP_TIMEOUT_MILLIS;
@@ -307,5 +311,18 @@ final class AgentProcess {
         }
         pendingStops().join();
         return true;
+    }
+
+    /** A virtual IP expires with its agent's lease, so its primary is switched over unless another agent follows. */
+    private void moveVirtualIps() {
+        List<AgentSupervisor> holders = supervisors.values().stream()
+                .filter(AgentSupervisor::holdsVirtualIp)
+                .toList();
+        if (!holders.isEmpty() && !unit.willRestart()) {
+            CompletableFuture.allOf(holders.stream()
+                            .map(supervisor -> supervisor.switchOverBeforeStop(SWITCHOVER_TIMEOUT))
+                            .toArray(CompletableFuture<?>[]::new))
+                    .join();
+        }
     }
 }

@@ -1,10 +1,12 @@
 package org.haarbiter.agent.daemon;
 
 import java.io.IOException;
+import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.haarbiter.common.logging.Logging;
+import org.haarbiter.common.model.SwitchoverRequest;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.settings.SettingsException;
 import org.jspecify.annotations.Nullable;
@@ -127,6 +129,22 @@ final class AgentSupervisor {
     boolean isReady() {
         RunningAgent running = agent;
         return running != null && running.hasProbed();
+    }
+
+    /** True if the running agent has assigned virtual IP addresses to this host. */
+    boolean holdsVirtualIp() {
+        RunningAgent running = agent;
+        return running != null && running.node().holdsVirtualIp();
+    }
+
+    /** Requests a switchover because the agent will stop for good. The result completes when the wait for it has ended. */
+    CompletableFuture<Void> switchOverBeforeStop(Duration timeout) {
+        RunningAgent running = agent;
+        return running == null
+                ? CompletableFuture.completedFuture(null)
+                : CompletableFuture.runAsync(
+                        () -> LOG.info("{}", running.node().switchOverBefore(SwitchoverRequest.AGENT_STOP, timeout)),
+                        task -> startThread("agent-switchover", task));
     }
 
     /** Why the last start failed; null if it did not. */

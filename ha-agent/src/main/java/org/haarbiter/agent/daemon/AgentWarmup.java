@@ -30,6 +30,7 @@ import org.haarbiter.common.model.ResourceUsage;
 import org.haarbiter.common.model.RoleGoal;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ServerStatus;
+import org.haarbiter.common.model.SwitchoverRequest;
 import org.haarbiter.common.model.TargetRole;
 import org.haarbiter.common.model.VirtualIpStatus;
 import org.haarbiter.common.model.WatchdogStatus;
@@ -158,6 +159,7 @@ final class AgentWarmup {
                     List.of(new ResourceUsage(ResourceUsage.Resource.DISK, 1, 2)),
                     null,
                     VirtualIpStatus.NONE,
+                    SwitchoverRequest.NONE,
                     new TreeMap<>(),
                     List.of(),
                     List.of());

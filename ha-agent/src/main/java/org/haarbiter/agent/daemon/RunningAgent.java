@@ -18,6 +18,7 @@ import org.haarbiter.agent.process.ProcessTable;
 import org.haarbiter.common.http.HttpListener.Reply;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.SwitchoverRequest;
 import org.haarbiter.common.ratelimit.ConnectionLimits;
 import org.haarbiter.common.ratelimit.RejectionMetrics;
 import org.haarbiter.common.settings.SettingsException;
@@ -54,6 +55,7 @@ final class RunningAgent {
     private final Engine engine;
     private final StatusPort metrics = new StatusPort("metrics", this::metricsRoutes);
     private final StatusPort health = new StatusPort("health", this::healthRoutes);
+    private final BeforeStopListener beforeStop = new BeforeStopListener();
 
     /**
      * Creates and starts the agent, without its {@linkplain #listen listeners}.
@@ -129,6 +131,12 @@ final class RunningAgent {
             watchdogClient.close(node.stopGracefully() && unit.isReady());
             close();
             throw e;
+        }
+        // An Elasticsearch cluster keeps serving when one of its nodes stops.
+        if (!engine.capabilities().protocol().streamed()) {
+            beforeStop.start(
+                    settings.stateDirectory(),
+                    () -> node.switchOverBefore(SwitchoverRequest.SERVER_STOP, BeforeStopMain.SWITCHOVER_TIMEOUT));
         }
         LOG.info(
                 "agent of member {} of group {} is up",
@@ -267,6 +275,11 @@ final class RunningAgent {
         return node.loop().hasProbed();
     }
 
+    /** The node; see its methods for their thread safety. */
+    AgentNode node() {
+        return node;
+    }
+
     /** See {@link AgentNode#stopGracefully}; returns false if the caller must fence the server. */
     boolean stopGracefully() {
         boolean safe = node.stopGracefully();
@@ -276,6 +289,7 @@ final class RunningAgent {
 
     /** Releases the agent's threads and ports. Blocks while its loop is hung. */
     void close() {
+        beforeStop.close();
         node.close();
         metrics.close();
         health.close();

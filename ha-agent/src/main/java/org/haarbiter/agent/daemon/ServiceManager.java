@@ -14,6 +14,8 @@ import org.haarbiter.common.os.ChildProcesses;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.systemd.SystemdNotifier;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * What guards this process: its systemd unit, or {@code ha-agent watchdog} through each agent's {@link WatchdogClient}.
@@ -25,6 +27,8 @@ final class ServiceManager {
     /** The environment variable that names the unit. The unit sets it with {@code Environment=HA_AGENT_UNIT=%n}. */
     static final String UNIT_VARIABLE = "HA_AGENT_UNIT";
 
+    private static final Logger LOG = LoggerFactory.getLogger(ServiceManager.class);
+
     /**
      * The watchdog timeout while no server may need a fence, in ms. A kill would then protect nothing, and on an overloaded host the next
      * agent would need even more CPU time to start.
@@ -33,6 +37,7 @@ final class ServiceManager {
 
     private static final long QUERY_INTERVAL_NANOS = TimeUnit.MINUTES.toNanos(1);
     private static final int QUERY_TIMEOUT_SECONDS = 10;
+    private static final int STOP_QUERY_TIMEOUT_SECONDS = 2;
     private static final int MAX_OUTPUT_BYTES = 64 * 1024;
 
     /**
@@ -157,31 +162,51 @@ final class ServiceManager {
         if (unit.isEmpty()) {
             return "the unit name is unknown (the unit must set Environment=" + UNIT_VARIABLE + "=%n)";
         }
-        Process process = null;
         try {
-            process = ChildProcesses.start(
-                    new ProcessBuilder("systemctl", "show", "--property=MainPID,ExecStopPost", unit)
-                            .redirectErrorStream(true));
-            process.getOutputStream().close();
-            // Killing systemctl also unblocks the read.
-            Process systemctl = process;
-            process.onExit()
-                    .orTimeout(QUERY_TIMEOUT_SECONDS, TimeUnit.SECONDS)
-                    .exceptionally(timeout -> systemctl.destroyForcibly());
-            String output = new String(process.getInputStream().readNBytes(MAX_OUTPUT_BYTES), StandardCharsets.UTF_8);
-            int exitCode = process.waitFor();
-            return exitCode == 0
-                    ? hookProblem(output, pid, settings)
-                    : "systemctl show " + unit + " exited with code " + exitCode + ": " + output.strip();
+            return hookProblem(
+                    systemctl(QUERY_TIMEOUT_SECONDS, "show", "--property=MainPID,ExecStopPost", unit), pid, settings);
         } catch (IOException e) {
             return "cannot query systemd for " + unit + ": " + e.getMessage();
+        }
+    }
+
+    /** True if systemd is known to start another agent after this one, which is stopping. Blocks for up to two seconds. */
+    boolean willRestart() {
+        if (unit.isEmpty() || !notifier.isEnabled()) {
+            return false;
+        }
+        try {
+            // Without a job, the signal came from another process, and Restart=always applies.
+            return systemctl(STOP_QUERY_TIMEOUT_SECONDS, "list-jobs", "--no-legend", unit)
+                    .lines()
+                    .noneMatch(job -> job.contains(" stop "));
+        } catch (IOException e) {
+            LOG.warn("cannot determine whether {} is being restarted: {}", unit, e.getMessage());
+            return false;
+        }
+    }
+
+    /** Runs systemctl, which must succeed, and returns its output. */
+    private static String systemctl(int timeoutSeconds, String verb, String option, String unit) throws IOException {
+        Process process =
+                ChildProcesses.start(new ProcessBuilder("systemctl", verb, option, unit).redirectErrorStream(true));
+        try {
+            process.getOutputStream().close();
+            // Killing systemctl also unblocks the read.
+            process.onExit()
+                    .orTimeout(timeoutSeconds, TimeUnit.SECONDS)
+                    .exceptionally(timeout -> process.destroyForcibly());
+            String output = new String(process.getInputStream().readNBytes(MAX_OUTPUT_BYTES), StandardCharsets.UTF_8);
+            int exitCode = process.waitFor();
+            if (exitCode != 0) {
+                throw new IOException("systemctl " + verb + " exited with code " + exitCode + ": " + output.strip());
+            }
+            return output;
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            return "interrupted";
+            throw new IOException("interrupted", e);
         } finally {
-            if (process != null) {
-                process.destroy();
-            }
+            process.destroy();
         }
     }
 

@@ -29,7 +29,10 @@ import org.slf4j.LoggerFactory;
  */
 final class VirtualIpHolder {
     private static final Logger LOG = LoggerFactory.getLogger(VirtualIpHolder.class);
-    private static final long CHECK_INTERVAL_NANOS = 2_000_000_000L;
+    private static final long CHECK_INTERVAL_NANOS = 1_000_000_000L;
+    /** A link that is renegotiated, or an interface that is restarted, is back sooner. */
+    private static final long SWITCHOVER_DELAY_NANOS = 3_000_000_000L;
+
     private static final long JOIN_TIMEOUT_MILLIS = 2_000;
     private static final String SUBNET_REMEDY =
             "Set virtual-ips to unused addresses in a subnet that all members share."
@@ -45,6 +48,7 @@ final class VirtualIpHolder {
     private volatile boolean held;
     private volatile @Nullable Problem blocker;
     private volatile @Nullable Problem failure;
+    private volatile boolean needsSwitchover;
 
     // Confined to the thread.
     private final VirtualIpPolicy policy;
@@ -102,17 +106,23 @@ final class VirtualIpHolder {
         }
     }
 
-    /** Checks the subnet and the server's listener, which needs no privileges. Returns null if both are suitable. */
+    /** Checks the subnet, the carrier and the server's listener, which needs no privileges. Returns null if all are suitable. */
     static @Nullable Problem checkHost(AgentSettings settings) {
         try (ConnectionReset connections = openConnectionReset(settings)) {
-            return checkListener(locate(settings), connections);
+            return checkReachable(locate(settings), connections);
         } catch (IOException e) {
             return unavailable(e, SUBNET_REMEDY);
         }
     }
 
-    private static @Nullable Problem checkListener(List<VirtualIp> located, ConnectionReset connections) {
+    private static @Nullable Problem checkReachable(List<VirtualIp> located, ConnectionReset connections) {
         for (VirtualIp ip : located) {
+            if (!ip.hasCarrier()) {
+                return Problem.critical(
+                        ProblemCode.VIRTUAL_IP_UNAVAILABLE,
+                        "Clients cannot reach the virtual IP " + ip + ": the interface is down or has no carrier.",
+                        "Check the interface, its cable and its switch port.");
+            }
             boolean ipv6 = ip.address() instanceof Inet6Address;
             if (connections.lacksWildcardListener(ipv6)) {
                 return Problem.critical(
@@ -148,6 +158,14 @@ final class VirtualIpHolder {
         return new VirtualIpStatus(names, held, blocker != null || failure != null);
     }
 
+    /**
+     * True if the checks have failed for some seconds. A failed change of an address does not count: a replica makes none, so it would be a
+     * candidate again at once, and the role could go back and forth.
+     */
+    boolean needsSwitchover() {
+        return needsSwitchover;
+    }
+
     /** Adds the problem of the addresses, if any. A member that could not serve their clients is not promoted. */
     void addProblems(List<Problem> blockers, List<Problem> problems) {
         Problem lasting = blocker;
@@ -163,10 +181,14 @@ final class VirtualIpHolder {
         try (ConnectionReset connections = openConnectionReset(settings);
                 announcer) {
             long checkNanos = Ticker.SYSTEM.nanos();
+            long blockedSinceNanos = 0;
             boolean wasManaged = false;
             while (!stopped) {
                 if (Ticker.SYSTEM.nanos() >= checkNanos) {
+                    long now = Ticker.SYSTEM.nanos();
+                    blockedSinceNanos = blocker == null ? now : blockedSinceNanos;
                     blocker = logIfNew(blocker, check(connections));
+                    needsSwitchover = blocker != null && now - blockedSinceNanos >= SWITCHOVER_DELAY_NANOS;
                     checkNanos = Ticker.SYSTEM.nanos() + CHECK_INTERVAL_NANOS;
                 }
                 Input current = input;
@@ -191,6 +213,7 @@ final class VirtualIpHolder {
             LOG.error("internal error while managing the virtual IP", e);
             held = false;
             blocker = unavailable(new IOException("internal error: " + e, e), "Restart the agent.");
+            needsSwitchover = true;
         }
     }
 
@@ -207,7 +230,7 @@ final class VirtualIpHolder {
         } catch (IOException e) {
             return unavailable(e, "Install the systemd drop-in ha-agent-virtual-ip.conf, and restart the agent.");
         }
-        return checkListener(ips, connections);
+        return checkReachable(ips, connections);
     }
 
     private boolean isAnyAssigned() {

@@ -102,8 +102,11 @@ final class AgentJoin {
                         .groupSecret()
                         .isEmpty();
             }
+            changes.write(
+                    AgentLayout.UNITS.resolve(layout.beforeStopUnit()),
+                    HEADER + beforeStopUnit(layout, server.unit(), server.user()));
             changes.execute("systemctl", "daemon-reload");
-            changes.execute("systemctl", "enable", "--now", layout.unit());
+            changes.execute("systemctl", "enable", "--now", layout.unit(), layout.beforeStopUnit());
             conclude(layout.group(), client.isGroupAdopted(), accepted, joinedBefore);
         }
     }
@@ -316,6 +319,31 @@ final class AgentJoin {
                                 layout.stateDirectory().getFileName(),
                                 unitPath(setup.dataDirectory()))
                 + more.stream().map(line -> line + "\n").collect(Collectors.joining());
+    }
+
+    /**
+     * A unit that stops with the server. systemd stops units in the reverse order of their start, so the server, the agent, a local master
+     * and the network still run meanwhile, also at a shutdown. An ExecStop in the server's own unit would have neither that order nor the
+     * first place among the unit's commands, and Redis's sandbox would not let it start Java.
+     */
+    static String beforeStopUnit(AgentLayout layout, String serverUnit, String user) {
+        return """
+                [Unit]
+                Description=HA Arbiter switchover before a stop of %1$s
+                PartOf=%1$s
+                After=%1$s %2$s ha-master.service network.target
+
+                [Service]
+                Type=oneshot
+                RemainAfterExit=yes
+                User=%3$s
+                EnvironmentFile=-/etc/default/ha-arbiter-agent
+                ExecStop=-%4$s before-stop %5$s
+                TimeoutStopSec=75
+
+                [Install]
+                WantedBy=%1$s
+                """.formatted(serverUnit, layout.unit(), user, AgentLayout.PROGRAM, layout.stateDirectory());
     }
 
     private String settings(

@@ -67,6 +67,10 @@ record AgentLayout(String group) {
         return UNITS.resolve(unit() + ".d/10-join.conf");
     }
 
+    String beforeStopUnit() {
+        return "ha-before-stop-" + group + ".service";
+    }
+
     String helperSocketUnit() {
         return "ha-helper-" + group + ".socket";
     }

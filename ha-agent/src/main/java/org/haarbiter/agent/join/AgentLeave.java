@@ -21,6 +21,7 @@ final class AgentLeave {
         JoinedServer server = JoinedServer.read(layout);
         ListeningProcess process = ServerSetups.find(server.port());
         process.requireUser(server.user());
+        Path beforeStopUnit = AgentLayout.UNITS.resolve(layout.beforeStopUnit());
         try (ServerSetup setup = ServerSetups.open(process, options)) {
             if (options.has("--force")) {
                 changes.note("  kept: any server settings of an adoption; with those, the server still starts fenced");
@@ -36,6 +37,9 @@ final class AgentLeave {
                                 + " read-only after a restart, and commits could hang. Run 'hactl release "
                                 + layout.group() + "' first.");
             }
+            if (Files.exists(beforeStopUnit)) {
+                changes.execute("systemctl", "disable", "--now", layout.beforeStopUnit());
+            }
             changes.execute("systemctl", "disable", "--now", layout.unit());
             changes.delete(layout.settings());
             setup.uninstall(server.agentUser(), server.replicationUser(), changes);
@@ -45,6 +49,7 @@ final class AgentLeave {
             changes.execute("systemctl", "stop", layout.helperSocketUnit());
         }
         for (Path path : List.of(
+                beforeStopUnit,
                 socketUnit,
                 layout.helperServiceFile(),
                 layout.dropIn(),

@@ -18,9 +18,10 @@ public final class HostSetupMain {
             Usage: ha-agent join HOST:PORT --token TOKEN [OPTIONS]
                    ha-agent leave [GROUP] [OPTIONS]
             join finds the MySQL, MariaDB or Redis server on this host, obtains a certificate from the master at HOST:PORT,
-            creates the agent's accounts, and starts the agent. In an adopted group, an empty server then gets the group's
-            settings, with a restart if necessary, and a copy of the data; no other server is restarted. leave reverses
-            join for a group that is observed or released. Both need root, and can be repeated after a failure.
+            creates the agent's accounts, starts the agent, and adds a unit that switches over before the server stops. In an
+            adopted group, an empty server then gets the group's settings, with a restart if necessary, and a copy of the
+            data; no other server is restarted. leave reverses join for a group that is observed or released. Both need
+            root, and can be repeated after a failure.
 
             Options of join:
               --token TOKEN          From 'ha-master init' or 'hactl token create GROUP'. Default: $HA_JOIN_TOKEN.

@@ -46,12 +46,15 @@ public final class VirtualIp {
     private final String interfaceName;
     private final int interfaceIndex;
     private final byte[] mac;
+    private final boolean carrier;
 
-    private VirtualIp(InetAddress address, NetworkInterface device, byte[] mac) {
+    private VirtualIp(InetAddress address, NetworkInterface device, byte[] mac) throws SocketException {
         this.address = address;
         this.interfaceName = device.getName();
         this.interfaceIndex = device.getIndex();
         this.mac = mac;
+        // On Linux this needs both IFF_UP and IFF_RUNNING.
+        this.carrier = device.isUp();
     }
 
     /**
@@ -130,6 +133,11 @@ public final class VirtualIp {
     /** The address. */
     public InetAddress address() {
         return address;
+    }
+
+    /** True if the interface was up and had a carrier when it was {@linkplain #locate located}. */
+    public boolean hasCarrier() {
+        return carrier;
     }
 
     int interfaceIndex() {

@@ -11,6 +11,7 @@ import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.PeerLeaseResponse;
+import org.haarbiter.common.model.SwitchoverRequest;
 import org.haarbiter.common.model.TargetRole;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.protocol.MessageDecoder;
@@ -118,6 +119,9 @@ final class LyingAgentSimulation {
         MemberReport primaryReport = Objects.requireNonNull(primary.report());
         if (random.percent(40)) {
             claimPrimary(logged, random.percent(70) || !hasAccomplices ? liar.member : ACCOMPLICES.get(0));
+        }
+        if (echoes) {
+            lie("agentStatus.switchoverRequest", SwitchoverRequest.SERVER_STOP);
         }
         if (random.percent(25)) {
             lie("agentStatus.primaryUnreachableEpoch", logged.epoch());

@@ -26,6 +26,7 @@ import org.haarbiter.common.model.PeerLeaseResponse;
 import org.haarbiter.common.model.PreparationStatus;
 import org.haarbiter.common.model.PreparationTask;
 import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.SwitchoverRequest;
 import org.haarbiter.common.model.VirtualIpStatus;
 import org.haarbiter.common.model.WatchdogStatus;
 import org.haarbiter.common.model.position.ReplicationProtocol;
@@ -112,6 +113,9 @@ final class SimAgent extends SimAgentProcess {
 
     /** True while the stop hook is pending. The service manager restarts the agent only after the hook has run. */
     boolean hookPending;
+
+    /** The request in this agent's reports. */
+    SwitchoverRequest switchoverRequest = SwitchoverRequest.NONE;
 
     private boolean storingEpoch;
     private long nextHeartbeat;
@@ -390,16 +394,21 @@ final class SimAgent extends SimAgentProcess {
         world.sendHeartbeat(this, toLeader ? List.of(lastLeader) : world.masters, heartbeatFilter.apply(heartbeat));
     }
 
-    private static HostStatus hostStatus(@Nullable Goal goal) {
+    private HostStatus hostStatus(@Nullable Goal goal) {
         PreparationTask task = goal == null ? null : goal.task();
-        if (task == null) {
-            return HostStatus.NONE;
-        }
         // Simulated servers have no settings to change.
-        PreparationStatus done =
-                new PreparationStatus(task.id(), task.purpose(), List.of(), "", List.of(), List.of(), 0);
+        PreparationStatus done = task == null
+                ? null
+                : new PreparationStatus(task.id(), task.purpose(), List.of(), "", List.of(), List.of(), 0);
         return new HostStatus(
-                WatchdogStatus.NONE, List.of(), done, VirtualIpStatus.NONE, new TreeMap<>(), List.of(), List.of());
+                WatchdogStatus.NONE,
+                List.of(),
+                done,
+                VirtualIpStatus.NONE,
+                switchoverRequest,
+                new TreeMap<>(),
+                List.of(),
+                List.of());
     }
 
     /** Persists an epoch after a simulated disk delay. The write is lost if the agent exits first. */

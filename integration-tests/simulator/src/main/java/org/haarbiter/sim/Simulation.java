@@ -50,7 +50,9 @@ public final class Simulation {
         /** {@link FaultInjector#makeServersBusy}. */
         BUSY_SERVERS(SeedRange.COMBINED.firstSeed, 1),
         /** {@link PowerLossFaults}. */
-        POWER_LOSS(SeedRange.COMBINED.firstSeed, 1);
+        POWER_LOSS(SeedRange.COMBINED.firstSeed, 1),
+        /** {@link PlannedStopFaults}. */
+        PLANNED_STOPS(10, 40);
 
         /** The faults that need no operator, neither to inject them nor to recover. */
         private static final Set<ExtraFaults> UNATTENDED =
@@ -294,6 +296,9 @@ public final class Simulation {
         }
         if (extras.contains(ExtraFaults.REPLICA_EXITS)) {
             new ReplicaExitFaults(world, faults, random.split("replica exits")).start();
+        }
+        if (extras.contains(ExtraFaults.PLANNED_STOPS)) {
+            new PlannedStopFaults(world, faults, random.split("planned stops")).start();
         }
         if (extras.contains(ExtraFaults.CATCH_UP)) {
             new CatchUpFaults(world, faults, random.split("catch-up-faults")).start();

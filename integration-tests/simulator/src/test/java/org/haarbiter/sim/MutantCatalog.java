@@ -126,6 +126,13 @@ final class MutantCatalog {
                     "if (false &&"),
             mutant(
                     SeedRange.LYING_AGENT,
+                    "a replica's request starts a switchover",
+                    LyingAgentSimulation.INVARIANT,
+                    master("rules/RequestedSwitchoverRule"),
+                    "SwitchoverRequest.NONE : requestOf(primary);",
+                    "SwitchoverRequest.NONE : snapshot.reports().values().stream().map(r -> requestOf(r)).max(Enum::compareTo).orElseThrow();"),
+            mutant(
+                    SeedRange.LYING_AGENT,
                     "a new name takes part before an admin has accepted it",
                     LyingAgentSimulation.INVARIANT,
                     master("GroupTracker"),

@@ -194,11 +194,14 @@ class VirtualIpIT {
 
     @Test
     @Order(6)
-    void gracefulStopLeavesAddressesAndStopHookRemovesThem() throws Exception {
+    void stopWithoutSwitchoverLeavesAddressesAndStopHookRemovesThem() throws Exception {
         DatabaseServer primary = primary();
         ChildProcess agent = cluster().agent(primary.name());
         // An agent that stops within a lease of the promotion fences its server.
         Thread.sleep(TestClusterSpec.LONG_LEASE_MILLIS);
+        assertThat(HactlRunner.capture(cluster(), "pause", GROUP, "--reason", "a test")
+                        .exitCode())
+                .isZero();
         agent.terminate();
         agent.awaitExit(TIMEOUT);
         for (String address : VIRTUAL_IPS) {
@@ -221,6 +224,9 @@ class VirtualIpIT {
             assertThat(holders(address)).doesNotContain(primary.name());
         }
         cluster().agents().restart(primary.name(), List.of());
+        assertThat(HactlRunner.capture(cluster(), "resume", GROUP, "--reason", "a test")
+                        .exitCode())
+                .isZero();
     }
 
     @Test

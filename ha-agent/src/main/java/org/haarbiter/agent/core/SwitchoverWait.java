@@ -1,0 +1,69 @@
+package org.haarbiter.agent.core;
+
+import org.haarbiter.common.model.Goal;
+import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.RoleGoal;
+import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.TargetRole;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Decides how long a planned stop waits for the switchover that it has requested. The wait includes the member's return as a replica,
+ * because the new primary may need its acks, and an agent that has stopped could not repoint it. Safety does not depend on the wait: a
+ * stop at any moment is like a crash. Times are local monotonic nanoseconds. Not thread-safe.
+ */
+public final class SwitchoverWait {
+    /** How a wait has ended. */
+    public enum Outcome {
+        /** The server is not a running primary. */
+        NOT_NEEDED,
+        /** Another member has been selected. */
+        SWITCHED,
+        /** The member is still the primary. */
+        TIMED_OUT
+    }
+
+    private final long idleNanos;
+    private final long deadlineNanos;
+    private long idleDeadlineNanos;
+    private boolean wasPrimary;
+
+    /**
+     * Starts a wait.
+     *
+     * @param idleMillis the timeout while no switchover is in progress: for its start, and for the return as a replica. The leader sends no
+     *     rejection, because its reason may pass, as when the only candidate has just been restarted
+     * @param maxMillis the timeout for the entire wait
+     */
+    public SwitchoverWait(long idleMillis, long maxMillis, long nowNanos) {
+        this.idleNanos = AgentTimeouts.nanos(idleMillis);
+        this.deadlineNanos = nowNanos + AgentTimeouts.nanos(maxMillis);
+        this.idleDeadlineNanos = nowNanos + idleNanos;
+    }
+
+    /** Returns the outcome for the agent's latest goal and report; null while the stop must wait. */
+    public @Nullable Outcome poll(@Nullable Goal goal, @Nullable MemberReport report, long nowNanos) {
+        if (report == null || report.state() == ServerState.DEAD) {
+            return Outcome.NOT_NEEDED;
+        }
+        if (goal != null && goal.role() == TargetRole.OBSERVE) {
+            return Outcome.NOT_NEEDED;
+        }
+        boolean drained = goal != null && goal.role() == TargetRole.DRAINED;
+        // An agent that has just started has no goal yet.
+        boolean primary = goal == null ? report.writable() : drained || goal.role() == TargetRole.PRIMARY;
+        wasPrimary |= primary;
+        if (!wasPrimary) {
+            return Outcome.NOT_NEEDED;
+        }
+        if (drained
+                || (goal != null && goal.target() instanceof RoleGoal.Primary target && target.switchoverStarted())) {
+            idleDeadlineNanos = nowNanos + idleNanos;
+        }
+        boolean timedOut = nowNanos - idleDeadlineNanos >= 0 || nowNanos - deadlineNanos >= 0;
+        if (primary) {
+            return timedOut ? Outcome.TIMED_OUT : null;
+        }
+        return timedOut || report.receiving() ? Outcome.SWITCHED : null;
+    }
+}
