@@ -25,10 +25,10 @@ EOF
 }
 
 all_suites=()
-declare -A description sharing
-while read -r name mode text; do
+declare -A description sharing artifacts
+while read -r name mode built text; do
   all_suites+=("$name")
-  description[$name]=$text sharing[$name]=$mode
+  description[$name]=$text sharing[$name]=$mode artifacts[$name]=$built
 done < <(grep '^[a-z]' "$home/scripts/suites.txt")
 
 case $* in
@@ -205,7 +205,9 @@ else
     fi
   done
   ! contains unit "${pending[@]}" || options+=(-Pthorough)
-  [[ ! ${pending[*]} =~ packages|passwords|replicas|restarts|tutorials ]] || options+=(-Ppackages)
+  for name in "${pending[@]}"; do
+    [ "${artifacts[$name]}" != packages ] || contains -Ppackages "${options[@]}" || options+=(-Ppackages)
+  done
 fi
 for name in "${pending[@]}"; do
   rm -rf "${output:?}/$name"

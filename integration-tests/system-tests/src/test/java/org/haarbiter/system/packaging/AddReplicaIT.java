@@ -3,13 +3,11 @@ package org.haarbiter.system.packaging;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
-import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
-import org.haarbiter.system.MysqlVersions;
 import org.haarbiter.system.RootPrivileges;
 import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.cluster.WorkDirectories;
@@ -33,7 +31,7 @@ class AddReplicaIT {
 
     @Test
     void mysql80() throws Exception {
-        new SqlRun("mysql", 6).execute(bindMysql80());
+        new SqlRun("mysql", 6).execute(TutorialHosts.bindMysql80());
     }
 
     @Test
@@ -43,11 +41,7 @@ class AddReplicaIT {
 
     @Test
     void mysql80FailsOverBeforeAndAfterTheCopy() throws Exception {
-        new FailoversAroundCopy("mysql").execute(bindMysql80());
-    }
-
-    private static String bindMysql80() throws IOException {
-        return "--bind-ro=" + MysqlVersions.assumeHome80() + ":/opt/mysql";
+        new FailoversAroundCopy("mysql").execute(TutorialHosts.bindMysql80());
     }
 
     @Test
@@ -124,8 +118,8 @@ class AddReplicaIT {
         }
 
         private void joinGroup() throws Exception {
-            hosts.onAll(this::install);
-            install(NEW);
+            hosts.onAll(hosts::install);
+            hosts.install(NEW);
             hosts.skip("apt install");
             hosts.skip("hactl inspect");
             hosts.next("ha-master init", "");
@@ -136,14 +130,6 @@ class AddReplicaIT {
                                 + "' >>/etc/ha-arbiter/ha-master.yaml; systemctl restart ha-master");
             }
             assertThat(hosts.next("ha-agent join", "")).contains("only observed");
-        }
-
-        /** Without the agent's CDS archive, which takes longer to create than it saves here. */
-        private void install(int host) throws Exception {
-            run(
-                    host,
-                    "echo path-exclude=/usr/lib/ha-arbiter/agent/bin/archive-classes.sh >/etc/dpkg/dpkg.cfg.d/ha-agent-test;"
-                            + " apt-get install -y /srv/ha-arbiter-" + (host == MASTER ? "" : "agent") + "*.deb");
         }
 
         private void startJoin() throws Exception {
@@ -274,7 +260,6 @@ class AddReplicaIT {
     }
 
     private static class SqlRun extends Run {
-        private static final String FIXTURE = "running-sql-group.sh";
         private final int mibPerSecond;
 
         /** The bandwidth makes the copy last several seconds. */
@@ -285,27 +270,17 @@ class AddReplicaIT {
 
         @Override
         void startServers() throws Exception {
-            hosts.onAll(n -> runFixture(n, unit + " " + n));
-            for (int n : TutorialHosts.ALL) {
-                runFixture(n, (n == 1 ? "populate " : "replicate ") + n);
-                hosts.await(n, "mariadb -e 'SHOW CREATE EVENT shop.purge_orders'");
-            }
+            hosts.onAll(n -> hosts.runSqlFixture(n, unit + " " + n));
+            hosts.replicateSql();
             // Both have the default server_id, like db-1. Debian's MariaDB has no binary log either.
             if (unit.equals("mysql")) {
-                runFixture(NEW, "mysql 1");
+                hosts.runSqlFixture(NEW, "mysql 1");
             } else {
                 run(
                         NEW,
                         "printf '[mysqld]\\nbind-address=0.0.0.0\\nserver_id=1\\n' >/etc/mysql/mariadb.conf.d/70-replication.cnf; systemctl restart mariadb");
             }
             run(NEW, "mariadb -e 'CREATE DATABASE own; CREATE TABLE own.t ENGINE=InnoDB SELECT 1'");
-        }
-
-        private void runFixture(int host, String arguments) throws Exception {
-            try (InputStream fixture = getClass().getResourceAsStream("/systemd/" + FIXTURE)) {
-                Files.write(hosts.host(host).resolve("srv/" + FIXTURE), fixture.readAllBytes());
-            }
-            run(host, "bash /srv/" + FIXTURE + " " + arguments);
         }
 
         @Override

@@ -3,17 +3,14 @@ package org.haarbiter.system.packaging;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
 import org.assertj.core.api.SoftAssertions;
 import org.haarbiter.system.RootPrivileges;
-import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -209,7 +206,7 @@ class ProtectRunningRedisGroupIT {
             hosts.await(3, PRIMARY_AT_MASTER + " | grep '10.0.1.2[23]'");
             hosts.await(
                     3, "[ \"$(" + PRIMARY_AT_MASTER + ")\" = \"$(" + SENTINEL + "GET-MASTER-ADDR-BY-NAME cache)\" ]");
-            awaitWrites();
+            TutorialHosts.awaitWrites(writes);
             run(1, "systemctl start redis-server");
             hosts.onAll(n -> run(n, "ha-agent leave"));
             softly.assertThat(collect(REDIS + "ACL USERS; cat /etc/redis/redis.conf; ls -A /var/lib/redis"))
@@ -219,7 +216,7 @@ class ProtectRunningRedisGroupIT {
 
         /** Checks the gaps since the last call, and that all members have every acknowledged write. */
         private void checkWrites(String step, long maxGapMillis) throws Exception {
-            List<String[]> rows = awaitWrites();
+            List<String[]> rows = TutorialHosts.awaitWrites(writes);
             long longest = rows.stream()
                     .skip(checkedWrites)
                     .mapToLong(row -> Long.parseLong(row[1]))
@@ -235,21 +232,6 @@ class ProtectRunningRedisGroupIT {
                         .as("writes missing on db-" + n)
                         .isEmpty();
             }
-        }
-
-        private List<String[]> awaitWrites() throws IOException {
-            int count = acknowledged().size();
-            return Polling.await("the client writes", Duration.ofSeconds(60))
-                    .pollInterval(Duration.ofMillis(500))
-                    .until(this::acknowledged, rows -> rows.size() > count + 50);
-        }
-
-        private List<String[]> acknowledged() throws IOException {
-            String text = Files.readString(writes);
-            return text.substring(0, text.lastIndexOf('\n') + 1)
-                    .lines()
-                    .map(line -> line.split(" ", -1))
-                    .toList();
         }
 
         /** Every setting of the servers, including their roles, and the Sentinels' configuration of the group. */

@@ -3,10 +3,8 @@ package org.haarbiter.system.packaging;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
-import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -14,9 +12,7 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.assertj.core.api.SoftAssertions;
-import org.haarbiter.system.MysqlVersions;
 import org.haarbiter.system.RootPrivileges;
-import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -24,7 +20,6 @@ import org.junit.jupiter.api.Test;
 /** Executes the tutorial "Protect a running MariaDB group" with the Debian packages, while a client writes. */
 @Tag("tutorials")
 class ProtectRunningSqlGroupIT {
-    private static final String FIXTURE = "running-sql-group.sh";
     private static final String JOIN = "ha-agent join 10.0.1.23:7501 --token ";
 
     private static final String TLS = "/var/lib/ha-arbiter/agent-orders/tls/";
@@ -45,7 +40,7 @@ class ProtectRunningSqlGroupIT {
 
     @Test
     void mysql80() throws Exception {
-        execute("mysql", "--bind-ro=" + MysqlVersions.assumeHome80() + ":/opt/mysql");
+        execute("mysql", TutorialHosts.bindMysql80());
     }
 
     private static void execute(String engine, String... options) throws Exception {
@@ -80,16 +75,8 @@ class ProtectRunningSqlGroupIT {
         }
 
         void startGroup() throws Exception {
-            hosts.onAll(n -> {
-                try (InputStream fixture = getClass().getResourceAsStream("/systemd/" + FIXTURE)) {
-                    Files.copy(fixture, hosts.host(n).resolve("srv/" + FIXTURE));
-                }
-                run(n, "bash /srv/" + FIXTURE + " " + engine + " " + n);
-            });
-            for (int n : TutorialHosts.ALL) {
-                run(n, "bash /srv/" + FIXTURE + (n == 1 ? " populate " : " replicate ") + n);
-                hosts.await(n, "mariadb -e 'SHOW CREATE EVENT shop.purge_orders'");
-            }
+            hosts.onAll(n -> hosts.runSqlFixture(n, engine + " " + n));
+            hosts.replicateSql();
         }
 
         void followTutorial() throws Exception {
@@ -131,7 +118,7 @@ class ProtectRunningSqlGroupIT {
             for (int n : List.of(2, 3)) {
                 run(n, "systemctl stop " + engine);
             }
-            awaitWrites();
+            TutorialHosts.awaitWrites(writes);
             hosts.onAll(n -> run(n, "systemctl start " + engine));
             checkWrites("leave", MAX_GAP_MILLIS);
             assertUnchanged("settings after a restart", settings, serverSettings());
@@ -235,7 +222,7 @@ class ProtectRunningSqlGroupIT {
 
         /** Checks the gaps since the last call, and that the members have every acknowledged write. */
         private void checkWrites(String step, long maxGapMillis) throws Exception {
-            List<String[]> rows = awaitWrites();
+            List<String[]> rows = TutorialHosts.awaitWrites(writes);
             String[] longest = rows.subList(checkedWrites, rows.size()).stream()
                     .max(Comparator.comparingLong(row -> Long.parseLong(row[1])))
                     .orElseThrow();
@@ -259,25 +246,9 @@ class ProtectRunningSqlGroupIT {
             }
         }
 
-        private List<String[]> awaitWrites() throws IOException {
-            int count = acknowledged().size();
-            Polling.await("the client writes", Duration.ofSeconds(60))
-                    .pollInterval(Duration.ofMillis(500))
-                    .until(() -> acknowledged().size() > count + 50);
-            return acknowledged();
-        }
-
-        private List<String[]> acknowledged() throws IOException {
-            String text = Files.readString(writes);
-            return text.substring(0, text.lastIndexOf('\n') + 1)
-                    .lines()
-                    .map(line -> line.split(" ", -1))
-                    .toList();
-        }
-
         /** The host that acknowledged the latest write. */
         private int primary() throws IOException {
-            List<String[]> rows = acknowledged();
+            List<String[]> rows = TutorialHosts.acknowledged(writes);
             String address = rows.get(rows.size() - 1)[2];
             return TutorialHosts.ALL.stream()
                     .filter(n -> TutorialHosts.address(n).equals(address))
@@ -302,7 +273,7 @@ class ProtectRunningSqlGroupIT {
         private List<String> footprint() throws Exception {
             return collect(
                     "mariadb -Ne \"SELECT User, Host FROM mysql.user WHERE User NOT LIKE 'ha_repl_%'\" && find /etc /var/lib/mysql ! -type d"
-                            + " | sed -nE '/ha-agent@|ha-helper|agent-orders|joined|ha-arbiter-hooks|\\.ha-arbiter/p'");
+                            + " | sed -nE '/ha-agent@|ha-helper|ha-before-stop|agent-orders|joined|ha-arbiter-hooks|\\.ha-arbiter/p'");
         }
 
         private List<String> collect(String script) throws Exception {

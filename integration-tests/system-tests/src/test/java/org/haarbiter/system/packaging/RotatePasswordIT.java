@@ -3,7 +3,6 @@ package org.haarbiter.system.packaging;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
-import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -12,7 +11,6 @@ import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
 import org.haarbiter.common.settings.Credentials;
-import org.haarbiter.system.MysqlVersions;
 import org.haarbiter.system.RootPrivileges;
 import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.cluster.CommandOutput;
@@ -40,8 +38,7 @@ class RotatePasswordIT {
 
     @Test
     void mysql80() throws Exception {
-        Path home = MysqlVersions.assumeHome80();
-        new SqlRun("mysql").execute(Run::rotateAndRebuild, "--bind-ro=" + home + ":/opt/mysql");
+        new SqlRun("mysql").execute(Run::rotateAndRebuild, TutorialHosts.bindMysql80());
     }
 
     @Test
@@ -363,24 +360,14 @@ class RotatePasswordIT {
     }
 
     private static final class SqlRun extends Run {
-        private static final String FIXTURE = "running-sql-group.sh";
-
         SqlRun(String engine) {
             super(engine, "orders", "protect-mariadb.md", TutorialSqlClientMain.class);
         }
 
         @Override
         String startServers() throws Exception {
-            hosts.onAll(n -> {
-                try (InputStream fixture = getClass().getResourceAsStream("/systemd/" + FIXTURE)) {
-                    Files.copy(fixture, hosts.host(n).resolve("srv/" + FIXTURE));
-                }
-                run(n, "bash /srv/" + FIXTURE + " " + unit + " " + n);
-            });
-            for (int n : TutorialHosts.ALL) {
-                run(n, "bash /srv/" + FIXTURE + (n == 1 ? " populate " : " replicate ") + n);
-                hosts.await(n, "mariadb -e 'SHOW CREATE EVENT shop.purge_orders'");
-            }
+            hosts.onAll(n -> hosts.runSqlFixture(n, unit + " " + n));
+            hosts.replicateSql();
             return "Reader-pass-1";
         }
 

@@ -10,6 +10,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
 import org.haarbiter.testkit.Polling;
@@ -29,8 +30,10 @@ final class SystemdContainer implements AutoCloseable {
     private final List<Path> controlGroups = new ArrayList<>();
     private final Path tmpfs;
     private final Path root;
-    private final Process container;
-    private final long initPid;
+    private final Path workDir;
+    private final List<String> command;
+    private volatile Process container;
+    private volatile long initPid;
 
     /**
      * Mounts an overlay of the root file system below {@code workDir}, without the host's enabled services, and boots
@@ -49,7 +52,8 @@ final class SystemdContainer implements AutoCloseable {
         clear(root.resolve("etc/systemd/system/multi-user.target.wants"));
         // This file would keep packages from starting their services.
         Files.deleteIfExists(root.resolve("usr/sbin/policy-rc.d"));
-        List<String> command = new ArrayList<>(List.of(
+        this.workDir = workDir;
+        this.command = new ArrayList<>(List.of(
                 "systemd-nspawn",
                 "--quiet",
                 "--boot",
@@ -69,18 +73,38 @@ final class SystemdContainer implements AutoCloseable {
         for (Path group : controlGroups) {
             command.addAll(0, List.of("sh", "-c", "echo $$ >\"$0/cgroup.procs\" && exec \"$@\"", group.toString()));
         }
-        this.container = new ProcessBuilder(command)
-                .redirectErrorStream(true)
-                .redirectOutput(workDir.resolve("boot.log").toFile())
-                .start();
-        container.getOutputStream().close();
+        this.container = start();
         try {
-            this.initPid = awaitInit(workDir);
+            this.initPid = awaitInit();
             awaitBooted();
         } catch (IOException | InterruptedException | RuntimeException | AssertionError e) {
             close();
             throw e;
         }
+    }
+
+    private Process start() throws IOException {
+        Process process = new ProcessBuilder(command)
+                .redirectErrorStream(true)
+                .redirectOutput(ProcessBuilder.Redirect.appendTo(
+                        workDir.resolve("boot.log").toFile()))
+                .start();
+        process.getOutputStream().close();
+        return process;
+    }
+
+    /** Shuts the system down as a reboot does, and boots it with the same files and a new network namespace. */
+    void reboot() throws IOException, InterruptedException {
+        // The shutdown may end this command before it returns.
+        run("systemctl reboot");
+        assertThat(container.waitFor(2 * TIMEOUT.toSeconds(), TimeUnit.SECONDS))
+                .as("the shutdown has ended")
+                .isTrue();
+        deleteControlGroups();
+        createControlGroups();
+        container = start();
+        initPid = awaitInit();
+        awaitBooted();
     }
 
     /** Containers in one control group would share their services' groups, and take each other's processes for their own. */
@@ -107,6 +131,17 @@ final class SystemdContainer implements AutoCloseable {
         }
     }
 
+    private void deleteControlGroups() {
+        for (Path group : controlGroups) {
+            Polling.await("the processes of " + group + " have exited", TIMEOUT)
+                    .until(() ->
+                            CommandOutput.run(new ProcessBuilder("find", group.toString(), "-type", "d", "-delete"))
+                                            .exitCode()
+                                    == 0);
+        }
+        controlGroups.clear();
+    }
+
     private static void clear(Path directory) throws IOException {
         try (Stream<Path> enabled = Files.list(directory)) {
             for (Path link : enabled.toList()) {
@@ -116,7 +151,7 @@ final class SystemdContainer implements AutoCloseable {
     }
 
     /** The host PID of the container's process 1. */
-    private long awaitInit(Path workDir) throws IOException {
+    private long awaitInit() throws IOException {
         long deadline = System.nanoTime() + TIMEOUT.toNanos();
         while (System.nanoTime() - deadline < 0 && container.isAlive()) {
             for (ProcessHandle child : container.children().toList()) {
@@ -221,13 +256,7 @@ final class SystemdContainer implements AutoCloseable {
             container.waitFor();
             PackageRoot.runChecked("umount", "--lazy", root.toString());
             PackageRoot.runChecked("umount", "--lazy", tmpfs.toString());
-            for (Path group : controlGroups) {
-                Polling.await("the processes of " + group + " have exited", TIMEOUT)
-                        .until(() ->
-                                CommandOutput.run(new ProcessBuilder("find", group.toString(), "-type", "d", "-delete"))
-                                                .exitCode()
-                                        == 0);
-            }
+            deleteControlGroups();
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         } catch (InterruptedException e) {

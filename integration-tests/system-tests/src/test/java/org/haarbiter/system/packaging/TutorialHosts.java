@@ -3,6 +3,7 @@ package org.haarbiter.system.packaging;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -16,6 +17,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.haarbiter.system.MysqlVersions;
 import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.cluster.Checkout;
 import org.haarbiter.testkit.cluster.CommandOutput;
@@ -64,6 +66,11 @@ final class TutorialHosts implements AutoCloseable {
         }
     }
 
+    /** The option that gives the hosts MySQL 8.0 in {@code /opt/mysql}. Skips the test if it is not installed. */
+    static String bindMysql80() throws IOException {
+        return "--bind-ro=" + MysqlVersions.assumeHome80() + ":/opt/mysql";
+    }
+
     private void boot(int n) throws Exception {
         hosts.add(new SystemdContainer(workDir.resolve("db-" + n), options));
         for (Path deb : PackageRoot.arbiterDebs()) {
@@ -90,6 +97,37 @@ final class TutorialHosts implements AutoCloseable {
     void addFourthHost() throws Exception {
         boot(4);
         connect(4);
+    }
+
+    /** Runs a step of {@code running-sql-group.sh} on a host. */
+    void runSqlFixture(int n, String arguments) throws IOException, InterruptedException {
+        try (InputStream fixture = getClass().getResourceAsStream("/systemd/running-sql-group.sh")) {
+            Files.write(host(n).resolve("srv/running-sql-group.sh"), fixture.readAllBytes());
+        }
+        host(n).runChecked("bash /srv/running-sql-group.sh " + arguments);
+    }
+
+    /** Creates the data on db-1, and starts replication from it. The SQL servers must be running. */
+    void replicateSql() throws IOException, InterruptedException {
+        for (int n : ALL) {
+            runSqlFixture(n, (n == 1 ? "populate " : "replicate ") + n);
+            await(n, "mariadb -e 'SHOW CREATE EVENT shop.purge_orders'");
+        }
+    }
+
+    /** Installs the agent, and on db-3 the other packages. Omits the agent's CDS archive, which takes longer to create than it saves. */
+    void install(int n) throws IOException, InterruptedException {
+        host(n).runChecked(
+                        "echo path-exclude=/usr/lib/ha-arbiter/agent/bin/archive-classes.sh >/etc/dpkg/dpkg.cfg.d/ha-agent-test;"
+                                + " apt-get install -y /srv/ha-arbiter-" + (n == 3 ? "" : "agent") + "*.deb");
+    }
+
+    /** Reboots a host other than db-3, which has the bridge. */
+    void reboot(int n) throws Exception {
+        host(n).reboot();
+        // The kernel removes the link of the old network namespace in the background.
+        host(3).run("ip link delete db" + n);
+        connect(n);
     }
 
     static String address(int host) {
@@ -197,6 +235,23 @@ final class TutorialHosts implements AutoCloseable {
                 .redirectOutput(output.toFile())
                 .redirectError(errors.toFile())
                 .start();
+    }
+
+    /** Waits until a client has printed 50 more writes, and returns the fields of all its lines. */
+    static List<String[]> awaitWrites(Path output) throws IOException {
+        int count = acknowledged(output).size();
+        return Polling.await("the client writes", Duration.ofSeconds(60))
+                .pollInterval(Duration.ofMillis(500))
+                .until(() -> acknowledged(output), rows -> rows.size() > count + 50);
+    }
+
+    /** The fields of the complete lines that a client has printed. */
+    static List<String[]> acknowledged(Path output) throws IOException {
+        String text = Files.readString(output);
+        return text.substring(0, text.lastIndexOf('\n') + 1)
+                .lines()
+                .map(line -> line.split(" ", -1))
+                .toList();
     }
 
     /** Saves each host's journal in the work directory, and discards the hosts. */
