@@ -463,6 +463,8 @@ install_systemd() {
   on_path redis-sentinel >/dev/null || apt_install redis-sentinel
   # ReleasePackagesIT installs the RPMs in a container.
   on_path rpm >/dev/null || apt_install rpm
+  # PlannedStopContract reinstalls the servers' packages.
+  on_path dpkg-repack >/dev/null || apt_install dpkg-repack
 }
 
 # For ioredis and the documentation site.

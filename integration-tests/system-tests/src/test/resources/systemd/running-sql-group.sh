@@ -1,11 +1,11 @@
 # The replication group that ProtectRunningSqlGroupIT starts from, as an operator would have set it up. Only what replication needs differs
-# from the defaults. Usage, as root on db-N: bash running-sql-group.sh mariadb|mysql|populate|replicate N
+# from the defaults. Usage, as root on db-N: bash running-sql-group.sh mariadb|mysql|populate|replicate N [LOG-DIRECTORY/]
 set -eu
 n=$2
 settings="[mysqld]
 bind-address=0.0.0.0
 server_id=$n
-log_bin=orders-bin"
+log_bin=${3:-}orders-bin"
 
 case $1 in
   mariadb)

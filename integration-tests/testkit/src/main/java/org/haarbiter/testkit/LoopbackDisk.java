@@ -7,7 +7,7 @@ import java.nio.file.Path;
 import java.util.List;
 
 /**
- * An ext4 loopback file system mounted at a directory, for injecting disk-full, hung-disk and slow-disk faults in
+ * An ext4 loopback file system mounted at a directory, for injecting full, failed, hung and slow disks in
  * isolation. The directory's contents are copied to the disk on mount and copied back on close. Requires root and loop
  * devices. Not thread-safe.
  */
@@ -24,6 +24,8 @@ public final class LoopbackDisk implements AutoCloseable {
     private final Path backup;
     private final Path ballast;
     private final Thread cleaner = new Thread(this::removeQuietly, "loopback-disk-cleanup");
+
+    private boolean failed;
 
     private LoopbackDisk(Path directory) {
         this.directory = directory.toAbsolutePath();
@@ -86,6 +88,12 @@ public final class LoopbackDisk implements AutoCloseable {
         }
     }
 
+    /** Makes the file system reject all writes for good, as ext4 does after an I/O error. Its contents are lost on close. */
+    public void fail() throws IOException {
+        failed = true;
+        Shell.run(List.of("mount", "-o", "remount,abort", directory.toString()), "");
+    }
+
     /** Releases the space taken by {@link #fill}. */
     public void freeSpace() throws IOException {
         Files.deleteIfExists(ballast);
@@ -120,6 +128,10 @@ public final class LoopbackDisk implements AutoCloseable {
     @Override
     public void close() throws IOException {
         Runtime.getRuntime().removeShutdownHook(cleaner);
+        if (failed) {
+            removeQuietly();
+            return;
+        }
         freeSpace();
         Shell.run(List.of("rm", "-rf", backup.toString()), "");
         Shell.run(List.of("cp", "-a", directory + "/.", Files.createDirectory(backup) + "/"), "");
