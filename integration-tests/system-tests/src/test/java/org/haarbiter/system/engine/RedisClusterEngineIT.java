@@ -141,6 +141,14 @@ class RedisClusterEngineIT {
         await("the node is killed", node -> node.state() == ServerState.DEAD);
     }
 
+    /** Otherwise every failover would wait for the other primaries' reports. */
+    @Test
+    void fileOfAnExitedNodeRulesOutAResharding() {
+        server.kill9();
+
+        await("a resharding is ruled out", node -> node.server().isReshardingRuledOut());
+    }
+
     @Test
     void releaseLeavesAFencedPrimaryFenced() throws Exception {
         engine.markAdopted();
