@@ -315,7 +315,7 @@ public final class GoalPlanner {
 
     /**
      * See {@link RoleGoal.Replica#acksNeeded}. An asynchronous replica is asked only once the running ones have had their chance to stand in,
-     * and never if it could not {@linkplain SyncSetPlanner#isSuitable join the sync set}.
+     * and never a delayed one, which could not join the sync set.
      */
     private static boolean acksNeeded(
             Group group, ReceivedReport replica, ReceivedReport primary, RuleSettings settings) {
@@ -331,7 +331,6 @@ public final class GoalPlanner {
             return overdueNanos >= 0;
         }
         return overdueNanos >= settings.waits().standInDelayNanos()
-                && member.electable()
                 && !replica.report().checks().delayed();
     }
 
