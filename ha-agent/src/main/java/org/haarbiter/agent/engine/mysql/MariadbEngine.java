@@ -414,18 +414,19 @@ public final class MariadbEngine extends SqlEngine {
         ResumableQuery readOnlyQuery = new ResumableQuery("SET SESSION lock_wait_timeout=3600;SET GLOBAL read_only=1");
         boolean fenced = fences.attempt("disabling writes", true, target, readOnlyQuery, start + QUERY_WAIT_NANOS);
         int resetCount = local.resetConnections();
+        ResumableQuery disconnect = new ResumableQuery(MariadbOfflineMode.disconnectSql(settings(), resetCount >= 0));
         if (fenced) {
             killClientSessions(target, start + DISCONNECT_TIMEOUT_NANOS);
         } else {
-            fenced = disconnectOrGoOffline(target, resetCount >= 0, start + FENCE_TIMEOUT_NANOS, gracePeriod)
+            fenced = disconnectOrGoOffline(target, disconnect, start + FENCE_TIMEOUT_NANOS)
                     || fences.attempt("disabling writes", true, target, readOnlyQuery, start + FENCE_TIMEOUT_NANOS);
         }
         while (!fenced && gracePeriod.remainingNanos() > 0 && target.pollExit() == null) {
             // Setting read_only waits for running client statements, and one of them may begin to wait for an ack.
+            // Connections to a paused server are reset too: their statements would run when it resumes.
+            resetCount += Math.max(0, local.resetConnections());
             long stepDeadline = System.nanoTime() + DISCONNECT_TIMEOUT_NANOS;
-            int count = local.resetConnections();
-            resetCount += Math.max(0, count);
-            fenced = disconnectOrGoOffline(target, count >= 0, stepDeadline, gracePeriod)
+            fenced = disconnectOrGoOffline(target, disconnect, stepDeadline)
                     || fences.attempt("disabling writes", true, target, readOnlyQuery, stepDeadline + QUERY_WAIT_NANOS);
             if (!fenced) {
                 // A server with a full listen queue refuses connections immediately; avoid a busy loop.
@@ -464,11 +465,9 @@ public final class MariadbEngine extends SqlEngine {
      *
      * @return true if commits wait, so that the server is now fenced by offline mode
      */
-    private boolean disconnectOrGoOffline(
-            ServerProcess target, boolean connectionsReset, long deadline, GracePeriod gracePeriod) {
-        ResumableQuery disconnect = new ResumableQuery(MariadbOfflineMode.disconnectSql(settings(), connectionsReset));
+    private boolean disconnectOrGoOffline(ServerProcess target, ResumableQuery disconnect, long deadline) {
         List<QueryResult> results =
-                fences.queryWithRetries("disconnecting clients", false, target, disconnect, deadline, gracePeriod);
+                fences.queryWithRetries("disconnecting clients", false, target, disconnect, deadline, GracePeriod.NONE);
         if (results == null || !results.get(results.size() - 1).text(0, 0).equals("1")) {
             return false;
         }
