@@ -313,13 +313,19 @@ final class FencingPolicy {
     }
 
     /**
-     * Records the start of a fence, after {@link #updateDeadline}. If the time for a primary's fence was over before it could start, the
-     * agent was paused, probably with its host. A kill would then be late anyway, so the server gets the usual time to comply.
+     * Records the start of a fence, after {@link #updateDeadline}. If a primary's fence starts late, the agent was paused, probably with its
+     * host, and the server gets the usual time to comply. A group that can lose writes waits longer than that for a silent primary.
+     * A server that was reported as hung, or that consumes a stream, gets this time only if a kill would be late anyway.
      */
-    void onFenceStarted(EnforcementState state, long nowNanos) {
+    void onFenceStarted(Observation server, EnforcementState state, long nowNanos) {
         long marginNanos = AgentTimeouts.nanos(timeouts.killMarginMillis());
-        if (state.writableEpoch() > 0 && fenceDeadlineNanos < nowNanos - marginNanos) {
-            lateFenceDeadlineNanos = nowNanos + AgentTimeouts.nanos(timeouts.leaseSlackMillis()) - marginNanos;
+        long usualNanos = AgentTimeouts.nanos(timeouts.leaseSlackMillis()) - marginNanos;
+        long leastNanos = server.state() == ServerState.RUNNING
+                        && !capabilities.protocol().streamed()
+                ? usualNanos - marginNanos
+                : -marginNanos;
+        if (state.writableEpoch() > 0 && fenceDeadlineNanos < nowNanos + leastNanos) {
+            lateFenceDeadlineNanos = nowNanos + usualNanos;
             fenceDeadlineNanos = lateFenceDeadlineNanos;
         }
     }

@@ -331,7 +331,7 @@ final class Reconciler {
                 return null;
             }
             fencing = true;
-            fencingPolicy.onFenceStarted(state, nowNanos);
+            fencingPolicy.onFenceStarted(server, state, nowNanos);
             return fence;
         }
         if (capabilities.protocol().electsPrimary()) {

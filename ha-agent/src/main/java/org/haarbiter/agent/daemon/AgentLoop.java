@@ -356,7 +356,7 @@ public final class AgentLoop implements AutoCloseable {
             if (virtualIps != null) {
                 virtualIps.update(virtualIpInput(now));
             }
-            replyGate.update(core.isWritableWithoutAcks(), core.leaseRemainingNanos(now) > 0, now);
+            replyGate.update(core.isWritableWithoutAcks(), core.leaseRemainingNanos(now) > 0, core.mayNeedFence(), now);
             lastGraceNanos = core.graceNanos(now) > 0 ? now : lastGraceNanos;
             if (fenceStartNanos == 0 || now - Math.max(fenceStartNanos, lastGraceNanos) < FENCE_STUCK_NANOS) {
                 watchdog.recordProgress(now);
@@ -814,7 +814,7 @@ public final class AgentLoop implements AutoCloseable {
         commandExecutor.shutdownNow();
         fenceExecutor.shutdownNow();
         rebuildExecutor.shutdownNow();
-        replyGate.close();
+        replyGate.close(ticker.nanos());
         if (virtualIps != null) {
             virtualIps.stop(false);
         }

@@ -2,6 +2,7 @@ package org.haarbiter.agent.daemon;
 
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -102,6 +103,7 @@ public final class AgentNode implements AutoCloseable {
     private final MarkerFile completenessFile;
     private final MarkerFile replicationFile;
     private final KillFile killFile;
+    private final ReplyGateHolder replyGate;
     private final AgentLoop loop;
     private final @Nullable VirtualIpHolder virtualIps;
     private final ConnectivityChecker connectivityChecker;
@@ -200,8 +202,10 @@ public final class AgentNode implements AutoCloseable {
         if (kind.electsPrimary()) {
             epochFile.pinLeases(kind.usesLeases());
         }
+        this.killFile = new KillFile(stateDirectory);
+        killFile.load();
         this.stateProbe = new StateDirectoryProbe(
-                stateDirectory, StateDirectoryProbe::writeFile, StateDirectoryProbe.INTERVAL, Ticker.SYSTEM);
+                stateDirectory, this::probeStateDirectory, StateDirectoryProbe.INTERVAL, Ticker.SYSTEM);
         if (storedStamp.epoch() > 0) {
             engine.markAdopted();
         }
@@ -209,8 +213,8 @@ public final class AgentNode implements AutoCloseable {
         this.leaseHandover = new LeaseHandoverFile(stateDirectory);
         this.completenessFile = MarkerFile.completeness(stateDirectory);
         this.replicationFile = MarkerFile.replication(stateDirectory);
-        this.killFile = new KillFile(stateDirectory);
-        killFile.load();
+        this.replyGate = new ReplyGateHolder(
+                identity.address(), virtualIps == null ? List.of() : virtualIps.addresses(), timing);
         engine.onKill(reason -> killFile.record(System.currentTimeMillis(), reason));
         LeaseHandoverFile.Handover handover =
                 leaseHandover.consume(TimeUnit.MILLISECONDS.toNanos(timing.leaseMillis()));
@@ -302,7 +306,7 @@ public final class AgentNode implements AutoCloseable {
                 linkLoop.executor(),
                 watchdog,
                 virtualIps,
-                new ReplyGateHolder(identity.address(), timing));
+                replyGate);
         listener.loop = loop;
         masters.deliverTo(new MasterLinks.Handlers(
                 this::onResponse, this::onRoster, passwordKeeper == null ? task -> {} : passwordKeeper::onAnnounced));
@@ -434,8 +438,15 @@ public final class AgentNode implements AutoCloseable {
         return deletion.isDone() && !deletion.isCompletedExceptionally();
     }
 
+    private void probeStateDirectory(Path directory) throws IOException {
+        // A stop hook or a watchdog may have killed the server since this agent started.
+        killFile.load();
+        StateDirectoryProbe.writeFile(directory);
+    }
+
     private void persistRelease(EpochStamp released) {
         try {
+            killFile.delete();
             epochFile.writeRelease(released);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
@@ -718,6 +729,7 @@ public final class AgentNode implements AutoCloseable {
         startHookWorker.shutdownNow();
         engine.close();
         killFile.awaitWritten();
+        replyGate.awaitClosed();
         stateProbe.close();
     }
 }

@@ -25,20 +25,19 @@ final class KillFile {
     private final Object writeLock = new Object();
     private volatile List<ServerKill> kills = List.of();
     private volatile @Nullable Thread writer;
-    private boolean loaded;
+    /** Guarded by {@link #writeLock}. */
+    private boolean unreadable;
+    /** Guarded by this. */
+    private final List<ServerKill> unwritten = new ArrayList<>();
 
     /** Does not access the disk. */
     KillFile(Path directory) {
         this.file = new StateFile(directory, "server-kills");
     }
 
-    /** Adds the kills of earlier processes, once. */
+    /** Reads the file, to which other processes may have added. */
     void load() {
         synchronized (writeLock) {
-            if (loaded) {
-                return;
-            }
-            loaded = true;
             List<ServerKill> stored = new ArrayList<>();
             try {
                 StateFile.Values values = file.read();
@@ -48,13 +47,30 @@ final class KillFile {
                                     (time, reason) -> stored.add(new ServerKill(Long.parseUnsignedLong(time), reason)));
                 }
             } catch (IOException | NumberFormatException e) {
-                LOG.warn("cannot read {}, so earlier kills of the server are not reported: {}", file, e.toString());
+                if (!unreadable) {
+                    LOG.warn("cannot read {}, so earlier kills of the server are not reported: {}", file, e.toString());
+                }
+                unreadable = true;
+                return;
             }
             synchronized (this) {
-                List<ServerKill> newer = kills;
+                List<ServerKill> all = List.of();
+                stored.addAll(unwritten);
+                for (ServerKill kill : stored) {
+                    all = append(all, kill);
+                }
+                kills = all;
+            }
+        }
+    }
+
+    /** Forgets all kills, so that they are not logged again after another adoption. */
+    void delete() throws IOException {
+        synchronized (writeLock) {
+            file.delete();
+            synchronized (this) {
+                unwritten.clear();
                 kills = List.of();
-                stored.forEach(this::append);
-                newer.forEach(this::append);
             }
         }
     }
@@ -66,26 +82,39 @@ final class KillFile {
 
     /** Records a kill, and persists it in the background: a hung disk must not block a fence. */
     void record(long atMillis, String reason) {
-        append(new ServerKill(atMillis, reason));
+        synchronized (this) {
+            kills = append(kills, new ServerKill(atMillis, reason));
+            unwritten.add(kills.get(kills.size() - 1));
+            if (unwritten.size() > ServerKill.MAX_REPORTED) {
+                unwritten.remove(0);
+            }
+        }
         Thread thread = DaemonThreads.create("agent-kill-file", this::write);
         writer = thread;
         thread.start();
     }
 
-    private synchronized void append(ServerKill kill) {
+    private static List<ServerKill> append(List<ServerKill> kills, ServerKill kill) {
         List<ServerKill> all = new ArrayList<>(kills);
         long afterMillis = all.isEmpty() ? 0 : all.get(all.size() - 1).atMillis();
         all.add(new ServerKill(Math.max(kill.atMillis(), afterMillis + 1), kill.reason()));
-        kills = List.copyOf(all.subList(Math.max(0, all.size() - ServerKill.MAX_REPORTED), all.size()));
+        return List.copyOf(all.subList(Math.max(0, all.size() - ServerKill.MAX_REPORTED), all.size()));
     }
 
     private void write() {
         synchronized (writeLock) {
             load();
             Map<String, String> values = new TreeMap<>();
-            kills.forEach(kill -> values.put(Long.toString(kill.atMillis()), kill.reason()));
+            List<ServerKill> written;
+            synchronized (this) {
+                kills.forEach(kill -> values.put(Long.toString(kill.atMillis()), kill.reason()));
+                written = List.copyOf(unwritten);
+            }
             try {
                 file.write(values);
+                synchronized (this) {
+                    unwritten.removeAll(written);
+                }
             } catch (IOException e) {
                 LOG.warn("cannot write {}, so the next agent will not report the kill: {}", file, e.toString());
             }

@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.NetworkInterface;
+import java.util.List;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ThreadPoolExecutor;
@@ -22,12 +23,14 @@ import org.slf4j.LoggerFactory;
  * Keeps a {@link ReplyGate} in front of a primary that only its lease stops. The loop's thread calls {@link #update}. The gate is
  * installed and removed on another thread, because the kernel may block; its queue gets one task for each promotion and each fence.
  */
-final class ReplyGateHolder implements AutoCloseable {
+final class ReplyGateHolder {
     private static final Logger LOG = LoggerFactory.getLogger(ReplyGateHolder.class);
     private static final long LOOKUP_TIMEOUT_NANOS = 500_000_000;
+    private static final long CLOSE_TIMEOUT_MILLIS = 1_000;
     private static final int RENEWALS_PER_TIMEOUT = 16;
 
     private final HostPort address;
+    private final List<InetAddress> virtualIps;
     /** As long as a freshly renewed lease allows writes, so the gate closes before a successor is promoted. */
     private final long timeoutMillis;
 
@@ -40,8 +43,10 @@ final class ReplyGateHolder implements AutoCloseable {
     // Guarded by this.
     private boolean wanted;
     private long renewedNanos;
+    private boolean mayHaveLeftover = true;
 
-    ReplyGateHolder(HostPort address, Timing timing) {
+    ReplyGateHolder(HostPort address, List<InetAddress> virtualIps, Timing timing) {
+        this.virtualIps = List.copyOf(virtualIps);
         this.address = address;
         this.timeoutMillis = timing.minLeaseMillis() - timing.fenceBudgetMillis();
     }
@@ -50,22 +55,28 @@ final class ReplyGateHolder implements AutoCloseable {
      * Passes on the agent's state. Does not block.
      *
      * @param writable see {@link org.haarbiter.agent.core.AgentCore#isWritableWithoutAcks}
+     * @param mayNeedFence see {@link org.haarbiter.agent.core.AgentCore#mayNeedFence}
      */
-    synchronized void update(boolean writable, boolean hasLease, long nowNanos) {
+    synchronized void update(boolean writable, boolean hasLease, boolean mayNeedFence, long nowNanos) {
         if (executor.isShutdown()) {
             return;
         }
-        long sinceRenewalMillis = TimeUnit.NANOSECONDS.toMillis(nowNanos - renewedNanos);
+        if (mayHaveLeftover && (writable || hasLease || !mayNeedFence)) {
+            mayHaveLeftover = false;
+            executor.execute(() -> removeTable(address, !hasLease));
+        }
         if (writable != wanted) {
+            boolean discardReplies = mayHaveClosed(nowNanos);
             wanted = writable;
             renewedNanos = nowNanos;
-            // The kernel's timer has a coarser clock.
-            boolean mayHaveClosed = sinceRenewalMillis >= timeoutMillis - timeoutMillis / RENEWALS_PER_TIMEOUT;
-            executor.execute(writable ? this::install : () -> remove(mayHaveClosed));
+            executor.execute(writable ? this::install : () -> remove(discardReplies));
             return;
         }
         ReplyGate installed = gate;
-        if (writable && hasLease && installed != null && sinceRenewalMillis >= timeoutMillis / RENEWALS_PER_TIMEOUT) {
+        if (writable
+                && hasLease
+                && installed != null
+                && millisSinceRenewal(nowNanos) >= timeoutMillis / RENEWALS_PER_TIMEOUT) {
             renewedNanos = nowNanos;
             try {
                 installed.renew();
@@ -79,17 +90,37 @@ final class ReplyGateHolder implements AutoCloseable {
         }
     }
 
+    private long millisSinceRenewal(long nowNanos) {
+        return TimeUnit.NANOSECONDS.toMillis(nowNanos - renewedNanos);
+    }
+
+    private boolean mayHaveClosed(long nowNanos) {
+        // The kernel's timer has a coarser clock.
+        return millisSinceRenewal(nowNanos) >= timeoutMillis - timeoutMillis / RENEWALS_PER_TIMEOUT;
+    }
+
+    private static InetSocketAddress resolve(HostPort address) throws IOException {
+        return new InetSocketAddress(
+                AddressCache.get(address, LOOKUP_TIMEOUT_NANOS).get(0), address.port());
+    }
+
     private void install() {
         try {
-            InetAddress local = AddressCache.get(address, LOOKUP_TIMEOUT_NANOS).get(0);
-            NetworkInterface device = NetworkInterface.getByInetAddress(local);
+            InetSocketAddress local = resolve(address);
+            NetworkInterface device = NetworkInterface.getByInetAddress(local.getAddress());
             // The gate does not hold local clients, and cannot recognize an address that is translated elsewhere.
-            if (device != null && !device.isLoopback()) {
-                gate = new ReplyGate(new InetSocketAddress(local, address.port()), timeoutMillis);
-                LOG.info(
-                        "added an nftables table that withholds the replies of {} after a pause of {} ms",
-                        address,
-                        timeoutMillis);
+            if (device == null || device.isLoopback()) {
+                return;
+            }
+            gate = new ReplyGate(local, virtualIps, timeoutMillis);
+            LOG.info(
+                    "added an nftables table that withholds the replies of {} after a pause of {} ms",
+                    address,
+                    timeoutMillis);
+            try (ConnectionReset connections = new ConnectionReset(address)) {
+                if (connections.unavailable() != null) {
+                    logFailure("the agent cannot reset connections, and so cannot discard withheld replies");
+                }
             }
         } catch (IOException e) {
             logFailure(String.valueOf(e.getMessage()));
@@ -97,22 +128,45 @@ final class ReplyGateHolder implements AutoCloseable {
     }
 
     private void remove(boolean discardReplies) {
+        if (endRenewals()) {
+            removeTable(address, discardReplies);
+        }
+    }
+
+    /** Returns false if there were none. */
+    private boolean endRenewals() {
         ReplyGate installed = gate;
         gate = null;
         if (installed == null) {
-            return;
-        }
-        if (discardReplies) {
-            try (ConnectionReset connections = new ConnectionReset(address)) {
-                if (connections.reset() < 0) {
-                    logFailure("the agent cannot reset connections");
-                }
-            }
+            return false;
         }
         try {
             installed.close();
         } catch (IOException e) {
-            LOG.warn("closing the socket of the nftables table: {}", e.toString());
+            LOG.warn("closing the socket that keeps the nftables table open: {}", e.toString());
+        }
+        return true;
+    }
+
+    /** Removes the gate that a failed agent has left, with the replies that it withholds. The server must be fenced. May block. */
+    static void removeLeftover(HostPort address) {
+        removeTable(address, true);
+    }
+
+    private static void removeTable(HostPort address, boolean discardReplies) {
+        try {
+            InetSocketAddress local = resolve(address);
+            if (!ReplyGate.exists(local)) {
+                return;
+            }
+            if (discardReplies) {
+                try (ConnectionReset connections = new ConnectionReset(address)) {
+                    connections.reset();
+                }
+            }
+            ReplyGate.remove(local);
+        } catch (IOException e) {
+            LOG.warn("cannot remove the nftables table for {}, if there is one: {}", address, e.toString());
         }
     }
 
@@ -125,12 +179,25 @@ final class ReplyGateHolder implements AutoCloseable {
         }
     }
 
-    /** Removes the gate, so that a server that stays writable keeps its clients. Does not block. */
-    @Override
-    public synchronized void close() {
+    /**
+     * Removes the gate, so that a server that stays writable keeps its clients. One that may be withholding replies is left to the stop hook
+     * or the next agent.
+     */
+    synchronized void close(long nowNanos) {
         if (wanted && !executor.isShutdown()) {
-            executor.execute(() -> remove(false));
+            executor.execute(mayHaveClosed(nowNanos) ? this::endRenewals : () -> remove(false));
         }
         executor.shutdown();
+    }
+
+    /** Waits up to a second after {@link #close}, because the gate would outlive the process. */
+    void awaitClosed() {
+        try {
+            if (!executor.awaitTermination(CLOSE_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS)) {
+                LOG.warn("the nftables table for {} may be left until the next agent starts", address);
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
     }
 }

@@ -69,6 +69,9 @@ final class StopHook {
                 Duration.ofMillis(settings.timing().fenceBudgetMillis()),
                 timeout);
         VirtualIpHolder.removeLeftovers(settings);
+        if (safe) {
+            ReplyGateHolder.removeLeftover(settings.identity().address());
+        }
         kills.awaitWritten();
         return safe;
     }

@@ -76,6 +76,10 @@ final class VirtualIpHolder {
         }
     }
 
+    List<InetAddress> addresses() {
+        return settings.virtualIps();
+    }
+
     private static List<VirtualIp> locate(AgentSettings settings) throws IOException {
         List<VirtualIp> located = new ArrayList<>();
         for (InetAddress address : settings.virtualIps()) {

@@ -56,8 +56,8 @@ public final class ConnectionReset implements AutoCloseable {
     private static final int ESTABLISHED_STATE = 1;
     private static final int SYN_SENT_STATE = 2;
 
-    /** The TCP states in which a client may be waiting at the other end: established, syn-recv, fin-wait 1 and 2, close-wait. */
-    private static final int OPEN_STATES = 1 << 1 | 1 << 3 | 1 << 4 | 1 << 5 | 1 << 8;
+    /** The TCP states in which a client may be waiting at the other end: established, syn-recv, fin-wait 1 and 2, close-wait, last-ack, closing. */
+    private static final int OPEN_STATES = 1 << 1 | 1 << 3 | 1 << 4 | 1 << 5 | 1 << 8 | 1 << 9 | 1 << 11;
 
     private static final int BATCH_SIZE = 400;
     private static final int BUFFER_BYTES = 64 * 1024;

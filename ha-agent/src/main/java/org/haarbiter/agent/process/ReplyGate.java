@@ -2,6 +2,7 @@ package org.haarbiter.agent.process;
 
 import com.sun.jna.LastErrorException;
 import com.sun.jna.Memory;
+import java.io.Closeable;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -9,14 +10,17 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.channels.DatagramChannel;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.HexFormat;
+import java.util.List;
 import java.util.stream.Stream;
 
 /**
  * Makes the kernel withhold a server's replies once neither the server nor its agent has sent anything for a while. A server that was
  * paused together with its agent would otherwise acknowledge waiting writes as it resumes, before the agent can fence it.
  *
- * <p>The gate is an nftables table that belongs to this object's netlink socket, so it disappears with the process. It needs CAP_NET_ADMIN
- * and Linux 5.12. In the notation of nft(8), its output chain is:
+ * <p>The gate is an nftables table, which needs CAP_NET_ADMIN. It outlives the process, because systemd's watchdog kills an agent that
+ * resumes from such a pause. In the notation of nft(8), its output chain is as follows, with the last two rules repeated for each virtual IP:
  *
  * <pre>
  * ip saddr ADDRESS udp dport PORT oiftype loopback                            update &#64;open { PORT }
@@ -28,7 +32,7 @@ import java.util.stream.Stream;
  * Only the agent's datagram brings it back. Changing the table for each renewal instead would make other firewall tools retry their changes.
  * Thread-safe.
  */
-public final class ReplyGate implements AutoCloseable {
+public final class ReplyGate implements Closeable {
     private static final int AF_NETLINK = 16;
     private static final int NETLINK_NETFILTER = 12;
     private static final int BUFFER_BYTES = 8192;
@@ -36,9 +40,12 @@ public final class ReplyGate implements AutoCloseable {
 
     // linux/netfilter/nfnetlink.h and nf_tables.h. The numbers of attributes are named where they are used.
     private static final int SUBSYSTEM = 10;
+    private static final int ERROR = 2;
     private static final int BATCH_BEGIN = 16;
     private static final int BATCH_END = 17;
     private static final int NEW_TABLE = SUBSYSTEM << 8;
+    private static final int GET_TABLE = SUBSYSTEM << 8 | 1;
+    private static final int DELETE_TABLE = SUBSYSTEM << 8 | 2;
     private static final int NEW_CHAIN = SUBSYSTEM << 8 | 3;
     private static final int NEW_RULE = SUBSYSTEM << 8 | 6;
     private static final int NEW_SET = SUBSYSTEM << 8 | 9;
@@ -46,13 +53,14 @@ public final class ReplyGate implements AutoCloseable {
     private static final int REQUEST = 0x1;
     private static final int REQUEST_CREATE_APPEND = 0xc01;
     private static final int NESTED = 0x8000;
-    private static final int FAMILY_IPV4 = 2;
-    private static final int FAMILY_IPV6 = 10;
-    private static final int TABLE_OWNED = 0x2;
+    private static final int FAMILY_INET = 1;
+    private static final byte FAMILY_IPV4 = 2;
+    private static final byte FAMILY_IPV6 = 10;
     private static final int HOOK_OUTPUT = 3;
     private static final int SET_TIMEOUT_DYNAMIC = 0x30;
     private static final int TYPE_PORT = 13;
     private static final int META_OUTPUT_TYPE = 9;
+    private static final int META_FAMILY = 15;
     private static final int META_PROTOCOL = 16;
     private static final int NETWORK_HEADER = 1;
     private static final int TRANSPORT_HEADER = 2;
@@ -69,67 +77,92 @@ public final class ReplyGate implements AutoCloseable {
 
     private final InetSocketAddress server;
     private final DatagramChannel renewals;
-    private int fd = -1;
 
     /**
-     * Installs an open gate.
+     * Installs an open gate, in place of any that the server has.
      *
      * @param server an address of this host, and the server's port
+     * @param virtualIps the other addresses at which clients reach the server
      * @param timeoutMillis the gate closes after this long without a {@link #renew} or any data from the server
      * @throws IOException if the kernel or the process's privileges do not allow it
      */
-    public ReplyGate(InetSocketAddress server, long timeoutMillis) throws IOException {
+    public ReplyGate(InetSocketAddress server, List<InetAddress> virtualIps, long timeoutMillis) throws IOException {
         this.server = server;
         this.renewals = DatagramChannel.open();
         try {
             renewals.bind(new InetSocketAddress(server.getAddress(), 0)).configureBlocking(false);
-            install(batch(
-                    server.getAddress(), server.getPort(), renewals.socket().getLocalPort(), timeoutMillis));
+            commit(deletion(server), creation(server, virtualIps, timeoutMillis));
         } catch (IOException e) {
             close();
             throw e;
         }
     }
 
-    private void install(byte[] batch) throws IOException {
-        int errno;
-        try (Memory memory = new Memory(BUFFER_BYTES)) {
-            fd = LibC.socket(AF_NETLINK, LibC.SOCK_RAW | LibC.SOCK_CLOEXEC, NETLINK_NETFILTER);
-            memory.write(0, batch, 0, batch.length);
-            LibC.send(fd, memory, batch.length, 0);
-            // The kernel has processed the batch before send returns, and responds only to a failure.
-            LibC.recv(fd, memory, BUFFER_BYTES, LibC.MSG_DONTWAIT);
-            errno = -memory.getInt(HEADER_BYTES);
-        } catch (LastErrorException e) {
-            errno = e.getErrorCode() == LibC.EAGAIN ? 0 : e.getErrorCode();
-        }
+    /** True if any process has installed a gate for this server. False without the privileges to find out. */
+    public static boolean exists(InetSocketAddress server) {
+        return request(message(GET_TABLE, REQUEST, FAMILY_INET, table(server))) == 0;
+    }
+
+    /** Removes the server's gate, if any. TCP then delivers the replies that it has withheld, unless their connections were reset. */
+    public static void remove(InetSocketAddress server) throws IOException {
+        commit(deletion(server));
+    }
+
+    private static void commit(byte[]... changes) throws IOException {
+        int errno = request(join(message(BATCH_BEGIN, REQUEST, 0), join(changes), message(BATCH_END, REQUEST, 0)));
         if (errno != 0) {
             throw new IOException(
                     errno == LibC.EPERM ? "the agent lacks CAP_NET_ADMIN" : "nftables returns errno " + errno);
         }
     }
 
-    private static byte[] batch(InetAddress address, int port, int id, long timeoutMillis) {
-        byte[] ip = address.getAddress();
-        int family = ip.length == 4 ? FAMILY_IPV4 : FAMILY_IPV6;
-        byte[] key = ByteBuffer.allocate(2).putShort((short) port).array();
+    /** Returns the errno; 0 on success. */
+    private static int request(byte[] messages) {
+        int fd = -1;
+        try (Memory memory = new Memory(Math.max(BUFFER_BYTES, messages.length))) {
+            fd = LibC.socket(AF_NETLINK, LibC.SOCK_RAW | LibC.SOCK_CLOEXEC, NETLINK_NETFILTER);
+            memory.write(0, messages, 0, messages.length);
+            LibC.send(fd, memory, messages.length, 0);
+            // The kernel has processed the messages before send returns, and does not respond to a successful change.
+            LibC.recv(fd, memory, BUFFER_BYTES, LibC.MSG_DONTWAIT);
+            return memory.getShort(Integer.BYTES) == ERROR ? -memory.getInt(HEADER_BYTES) : 0;
+        } catch (LastErrorException e) {
+            return e.getErrorCode() == LibC.EAGAIN ? 0 : e.getErrorCode();
+        } finally {
+            if (fd >= 0) {
+                LibC.close(fd);
+            }
+        }
+    }
+
+    /** The attribute with which the table, chain, set, rule and element messages all begin. */
+    private static byte[] table(InetSocketAddress server) {
+        return text(
+                1,
+                "ha_arbiter_" + server.getPort() + "_"
+                        + HexFormat.of().formatHex(server.getAddress().getAddress()));
+    }
+
+    /** Creates the table first, because deleting a missing one would fail the batch. */
+    private static byte[] deletion(InetSocketAddress server) {
+        return join(create(NEW_TABLE, table(server)), message(DELETE_TABLE, REQUEST, FAMILY_INET, table(server)));
+    }
+
+    private static byte[] creation(InetSocketAddress server, List<InetAddress> virtualIps, long timeoutMillis) {
+        byte[] key = ByteBuffer.allocate(2).putShort((short) server.getPort()).array();
         byte[] loopback = ByteBuffer.allocate(2)
                 .order(ByteOrder.nativeOrder())
                 .putShort(LOOPBACK)
                 .array();
-        // The table, chain, set, rule and element messages all begin with this attribute.
-        byte[] table = text(1, "ha_arbiter_" + port + "_" + id);
-
-        byte[] fromAddress = join(load(NETWORK_HEADER, ip.length == 4 ? 12 : 8, ip.length), compare(true, ip));
+        byte[] table = table(server);
         byte[] sourcePort = load(TRANSPORT_HEADER, 0, 2);
-        byte[] fromServer = join(fromAddress, meta(META_PROTOCOL), compare(true, TCP), sourcePort, compare(true, key));
         // The set's name, the operation "update", and the key's register.
         byte[] keepOpen = expression("dynset", text(1, SET), number(3, 1), number(4, REGISTER));
         // The verdict register, and the verdict "drop".
         byte[] drop = expression("immediate", number(1, 0), nested(2, nested(2, number(1, 0))));
 
         byte[] renewal = join(
-                fromAddress,
+                isFrom(server.getAddress()),
                 meta(META_PROTOCOL),
                 compare(true, UDP),
                 meta(META_OUTPUT_TYPE),
@@ -137,22 +170,26 @@ public final class ReplyGate implements AutoCloseable {
                 load(TRANSPORT_HEADER, 2, 2),
                 compare(true, key),
                 keepOpen);
-        byte[] activity = join(fromServer, hasTcpFlag(TCP_PSH, true), sourcePort, isOpen(true), keepOpen);
-        // The agent's own connection is local, and a reset must reach the client.
-        byte[] closed = join(
-                fromServer,
-                isOpen(false),
-                hasTcpFlag(TCP_RST, false),
-                meta(META_OUTPUT_TYPE),
-                compare(false, loopback),
-                drop);
+        List<byte[]> rules = new ArrayList<>(List.of(renewal));
+        for (InetAddress address : Stream.concat(Stream.of(server.getAddress()), virtualIps.stream())
+                .toList()) {
+            byte[] fromServer =
+                    join(isFrom(address), meta(META_PROTOCOL), compare(true, TCP), sourcePort, compare(true, key));
+            rules.add(join(fromServer, hasTcpFlag(TCP_PSH, true), sourcePort, isOpen(true), keepOpen));
+            // The agent's own connection is local, and a reset must reach the client.
+            rules.add(join(
+                    fromServer,
+                    isOpen(false),
+                    hasTcpFlag(TCP_RST, false),
+                    meta(META_OUTPUT_TYPE),
+                    compare(false, loopback),
+                    drop));
+        }
         return join(
-                message(BATCH_BEGIN, REQUEST, 0),
-                create(NEW_TABLE, family, table, number(2, TABLE_OWNED)),
+                create(NEW_TABLE, table),
                 // The name, the hook with its priority, and the type.
                 create(
                         NEW_CHAIN,
-                        family,
                         table,
                         text(3, CHAIN),
                         nested(4, number(1, HOOK_OUTPUT), number(2, 0)),
@@ -160,7 +197,6 @@ public final class ReplyGate implements AutoCloseable {
                 // The name, the flags, the key's type and length, an ID, and the timeout.
                 create(
                         NEW_SET,
-                        family,
                         table,
                         text(2, SET),
                         number(3, SET_TIMEOUT_DYNAMIC),
@@ -172,14 +208,23 @@ public final class ReplyGate implements AutoCloseable {
                                 ByteBuffer.allocate(Long.BYTES)
                                         .putLong(timeoutMillis)
                                         .array())),
-                create(NEW_ELEMENT, family, table, text(2, SET), nested(3, nested(1, value(1, key)))),
-                create(NEW_RULE, family, table, text(2, CHAIN), nested(4, renewal)),
-                create(NEW_RULE, family, table, text(2, CHAIN), nested(4, activity)),
-                create(NEW_RULE, family, table, text(2, CHAIN), nested(4, closed)),
-                message(BATCH_END, REQUEST, 0));
+                create(NEW_ELEMENT, table, text(2, SET), nested(3, nested(1, value(1, key)))),
+                join(rules.stream()
+                        .map(rule -> create(NEW_RULE, table, text(2, CHAIN), nested(4, rule)))
+                        .toArray(byte[][]::new)));
     }
 
     // Expressions. Each loads the register, or tests it.
+
+    private static byte[] isFrom(InetAddress address) {
+        byte[] ip = address.getAddress();
+        boolean ipv4 = ip.length == 4;
+        return join(
+                meta(META_FAMILY),
+                compare(true, ipv4 ? FAMILY_IPV4 : FAMILY_IPV6),
+                load(NETWORK_HEADER, ipv4 ? 12 : 8, ip.length),
+                compare(true, ip));
+    }
 
     private static byte[] load(int header, int offset, int length) {
         return expression("payload", number(1, REGISTER), number(2, header), number(3, offset), number(4, length));
@@ -210,8 +255,8 @@ public final class ReplyGate implements AutoCloseable {
 
     // The encoding of netlink. Headers are in the host's byte order, and numbers in the network's.
 
-    private static byte[] create(int type, int family, byte[]... attributes) {
-        return message(type, REQUEST_CREATE_APPEND, family, attributes);
+    private static byte[] create(int type, byte[]... attributes) {
+        return message(type, REQUEST_CREATE_APPEND, FAMILY_INET, attributes);
     }
 
     private static byte[] message(int type, int flags, int family, byte[]... attributes) {
@@ -258,13 +303,9 @@ public final class ReplyGate implements AutoCloseable {
         renewals.send(ByteBuffer.allocate(1), server);
     }
 
-    /** Removes the gate. TCP then delivers the replies that it has withheld, unless their connections were reset. */
+    /** Ends the renewals, and leaves the gate in place. */
     @Override
-    public synchronized void close() throws IOException {
-        if (fd >= 0) {
-            LibC.close(fd);
-            fd = -1;
-        }
+    public void close() throws IOException {
         renewals.close();
     }
 }

@@ -2,12 +2,31 @@ package org.haarbiter.agent.daemon;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.io.IOException;
 import java.nio.file.Path;
 import org.haarbiter.common.model.ServerKill;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class KillFileTest {
+    @Test
+    void keepsKillsOfConcurrentStopHookUntilRelease(@TempDir Path directory) throws IOException {
+        KillFile agent = new KillFile(directory);
+        agent.load();
+        KillFile stopHook = new KillFile(directory);
+        stopHook.record(1_000, "by the hook");
+        stopHook.awaitWritten();
+        agent.record(2_000, "by the agent");
+        agent.awaitWritten();
+        agent.load();
+        assertThat(agent.kills())
+                .containsExactly(new ServerKill(1_000, "by the hook"), new ServerKill(2_000, "by the agent"));
+
+        agent.delete();
+        agent.load();
+        assertThat(agent.kills()).isEmpty();
+    }
+
     @Test
     void nextAgentReportsLatestKillsInOrderAlthoughClockWentBack(@TempDir Path directory) {
         for (int kill = 1; kill <= 5; kill++) {

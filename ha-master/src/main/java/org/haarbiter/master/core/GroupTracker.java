@@ -372,6 +372,8 @@ final class GroupTracker {
             if (!latest.wasRestarted(group)) {
                 history.setPausedMillis(latest.report().server().pausedMillis());
             }
+        } else if (group != null && isReplicaOfReachablePrimary(group, latest)) {
+            history.onReplicaReport(latest, heartbeatTimeoutNanos);
         }
         if (group != null
                 && member.equals(group.primary())
@@ -383,6 +385,16 @@ final class GroupTracker {
                     latest.report().received().length()
                             + latest.report().ackStatus().waitingCommits().length());
         }
+    }
+
+    private boolean isReplicaOfReachablePrimary(Group group, ReceivedReport replica) {
+        ReceivedReport primary = reports.get(group.primary());
+        return group.protocol().gtidBased()
+                && primary != null
+                && replica.arrivedNanos() - primary.arrivedNanos() < heartbeatTimeoutNanos
+                && !primary.wasRestarted(group)
+                && replica.report().receiving()
+                && group.primaryMember().address().equals(replica.report().source());
     }
 
     /** A primary that had been replaced would have lost its lease, so a writable one shows that the log is current. */

@@ -219,7 +219,7 @@ final class ElasticsearchOperations {
         long start = System.nanoTime();
         boolean aliasesFenced = false;
         boolean forbidden = false;
-        long deadline = minDeadline;
+        long deadline = Math.max(minDeadline, start + gracePeriod.remainingNanos());
         while (System.nanoTime() - deadline < 0) {
             try {
                 if (forbidden) {

@@ -21,6 +21,7 @@ import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.GroupTombstone;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.Pause;
+import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.RebuildPolicy;
 import org.haarbiter.master.core.state.RegisteredGroup;
@@ -445,14 +446,22 @@ public record GroupSnapshot(
      * Model rules: {@code WAIT_FOR_PEERS}, {@code WAIT_FOR_GRANT}, {@code EPOCH_ON_DISK}.
      */
     boolean peerLeaseExpired() {
+        return peerLeaseEndNanos() != Long.MAX_VALUE;
+    }
+
+    /** Since when {@link #peerLeaseExpired} is known to be true; {@link Long#MAX_VALUE} if it is not. */
+    private long peerLeaseEndNanos() {
         Group current = adopted();
-        return current.peers().isEmpty()
-                || current.peers().stream().anyMatch(peer -> {
-                    ReceivedReport lastReport = reports.get(peer);
-                    return lastReport != null
-                            && lastReport.report().peerLeaseStatus().persistedEpoch() >= current.epoch()
-                            && !lastReport.report().peerLeaseStatus().leaseGranted();
-                });
+        long endNanos = current.peers().isEmpty() ? Long.MIN_VALUE : Long.MAX_VALUE;
+        for (String peer : current.peers()) {
+            ReceivedReport lastReport = reports.get(peer);
+            if (lastReport != null
+                    && lastReport.report().peerLeaseStatus().persistedEpoch() >= current.epoch()
+                    && !lastReport.report().peerLeaseStatus().leaseGranted()) {
+                endNanos = Math.min(endNanos, lastReport.since().peerLeaseNanos());
+            }
+        }
+        return endNanos;
     }
 
     /** True if the member's agent has an address for peer lease requests. */
@@ -506,8 +515,8 @@ public record GroupSnapshot(
         if (newest == null) {
             return "the lag of " + member + " is unknown: this master has received no report from a writable primary";
         }
-        long caughtUpNanos = positions.caughtUpNanos(candidate.received());
-        long writesEndNanos = lastPossibleWriteNanos() - positions.pausedNanos() + delayNanos;
+        long caughtUpNanos = positions.lagStartNanos(candidate.received());
+        long writesEndNanos = lastPossibleWriteNanos() + delayNanos;
         if (policy.maxLagMillis() > 0
                 && (caughtUpNanos == Long.MIN_VALUE
                         || writesEndNanos - caughtUpNanos > Nanos.ofMillis(policy.maxLagMillis()))) {
@@ -616,7 +625,9 @@ public record GroupSnapshot(
                     : lastReport.arrivedNanos();
         }
         // A peer lease may have kept it writable after that.
-        return adopted().peers().isEmpty() ? leaseEndNanos(primary) : Math.max(nowNanos, leaseEndNanos(primary));
+        boolean peerLeaseEnded =
+                adopted().peers().isEmpty() || (adopted().phase() instanceof Phase.Sealing && peerLeaseExpired());
+        return Math.max(leaseEndNanos(primary), peerLeaseEnded ? peerLeaseEndNanos() : nowNanos);
     }
 
     /** The remaining cooldown before the next automatic failover, in ms; 0 if there is none. */

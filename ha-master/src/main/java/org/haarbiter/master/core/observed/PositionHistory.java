@@ -35,6 +35,7 @@ public final class PositionHistory {
     private final List<Sample> samples = new ArrayList<>();
     private int characters;
     private long pausedNanos;
+    private @Nullable Sample idleSource;
 
     /**
      * Records the primary's {@linkplain ReceivedReport#logged position} at the time of a probe. The arrival time is not usable: a heartbeat can be
@@ -60,6 +61,7 @@ public final class PositionHistory {
 
     public void clear() {
         pausedNanos = 0;
+        idleSource = null;
         samples.clear();
         characters = 0;
     }
@@ -72,6 +74,37 @@ public final class PositionHistory {
     /** For how long since its last position the primary is known to have executed no write. No replica falls behind meanwhile. */
     public long pausedNanos() {
         return pausedNanos;
+    }
+
+    /**
+     * Records what an SQL replica of the primary shows while the primary's own position is overdue, as when its disk hangs. A source sends a
+     * replication heartbeat only if it has nothing else to send, so contact without new data shows that the replica has everything.
+     */
+    public void onReplicaReport(ReceivedReport replica, long overdueNanos) {
+        long lastSeenMillis = replica.report().sourceLastSeenMillis();
+        if (samples.isEmpty() || lastSeenMillis < 0 || replica.probedNanos() == Long.MIN_VALUE) {
+            return;
+        }
+        Sample last = samples.get(samples.size() - 1);
+        long contactNanos = replica.probedNanos() - Nanos.ofMillis(lastSeenMillis);
+        if (contactNanos > replica.since().receivedNanos()
+                && contactNanos > last.probedNanos() + overdueNanos
+                && (idleSource == null || contactNanos > idleSource.probedNanos())
+                && replica.received().covers(last.position())) {
+            idleSource = new Sample(contactNanos, replica.received(), 0);
+        }
+    }
+
+    /** The time from which the position may be missing writes, not counting a pause of the primary; {@link Long#MIN_VALUE} if unknown. */
+    long lagStartNanos(Position position) {
+        long caughtUpNanos = caughtUpNanos(position);
+        if (caughtUpNanos == Long.MIN_VALUE) {
+            return caughtUpNanos;
+        }
+        Sample idle = idleSource;
+        return Math.max(
+                caughtUpNanos + pausedNanos,
+                idle != null && position.covers(idle.position()) ? idle.probedNanos() : Long.MIN_VALUE);
     }
 
     /** The primary's last reported position; null if there is none. */

@@ -61,6 +61,7 @@ public record ReceivedReport(
      * @param termNanos when the current accepted term was first reported
      * @param replicatingNanos when the current result of {@link #isReplicating} was first reported
      * @param ackRoleNanos when the current stamp was first reported with the current value of {@code acksDisabled}
+     * @param peerLeaseNanos when the current persisted epoch was first reported with the current value of {@code leaseGranted}
      */
     public record Since(
             long purgedNanos,
@@ -79,7 +80,8 @@ public record ReceivedReport(
             long dataNanos,
             long termNanos,
             long replicatingNanos,
-            long ackRoleNanos) {}
+            long ackRoleNanos,
+            long peerLeaseNanos) {}
 
     /**
      * The errant transactions of this server, which is not replicating, relative to a writable primary. Empty if the
@@ -150,6 +152,7 @@ public record ReceivedReport(
                             arrivedNanos,
                             arrivedNanos,
                             arrivedNanos,
+                            arrivedNanos,
                             arrivedNanos),
                     arrivedNanos,
                     probedNanos,
@@ -173,6 +176,10 @@ public record ReceivedReport(
                         .agentStatus()
                         .stamp()
                         .equals(report.agentStatus().stamp());
+        boolean samePeerLease = previousReport.peerLeaseStatus().persistedEpoch()
+                        == report.peerLeaseStatus().persistedEpoch()
+                && previousReport.peerLeaseStatus().leaseGranted()
+                        == report.peerLeaseStatus().leaseGranted();
         Position received = sameReceived ? previous.received() : kind.parse(report.received());
         // The position of a complete member is not compared, because that would cost time at every heartbeat.
         boolean complete = report.data().historyComplete();
@@ -233,7 +240,8 @@ public record ReceivedReport(
                         previous.isReplicating() == (report.receiving() && report.applying())
                                 ? previous.since().replicatingNanos()
                                 : arrivedNanos,
-                        sameAckRole ? previous.since().ackRoleNanos() : arrivedNanos),
+                        sameAckRole ? previous.since().ackRoleNanos() : arrivedNanos,
+                        samePeerLease ? previous.since().peerLeaseNanos() : arrivedNanos),
                 arrivedNanos,
                 probedNanos,
                 data);

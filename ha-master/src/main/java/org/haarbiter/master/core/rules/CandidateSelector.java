@@ -28,6 +28,7 @@ final class CandidateSelector {
             CandidateSelector::followOperator,
             byAcks(SelectionByAcks::sealedQuorum),
             byPosition(SelectionByPosition::awaitFence),
+            byPosition(SelectionByPosition::awaitReturn),
             CandidateSelector::returnedMember,
             byAcks(SelectionByAcks::oldPrimary),
             byAcks(SelectionByAcks::mostAdvancedOfAll),

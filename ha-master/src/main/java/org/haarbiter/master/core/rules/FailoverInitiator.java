@@ -36,7 +36,7 @@ final class FailoverInitiator {
 
     /**
      * Like {@link #startIfReady} for a primary that may only be paused. A group that can lose writes gives it time to return, because no
-     * replica is known to have its last ones. That wait ends early rather than put every replica beyond the lag limit.
+     * replica is known to have its last ones. The failover starts early rather than put every replica beyond the lag limit; see {@link SelectionByPosition#awaitReturn}.
      *
      * @param returnNanos the time until which the primary may return
      * @param failoverNanos how long after the start of the failover the primary may still accept writes

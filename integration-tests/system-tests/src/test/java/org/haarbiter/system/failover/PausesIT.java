@@ -33,6 +33,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import redis.clients.jedis.Jedis;
 
 /** A primary that is paused or waits, with the default timing. Each server has a network namespace of its own. */
@@ -142,9 +144,10 @@ class PausesIT {
         });
     }
 
-    @Test
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
     @Order(4)
-    void replacedRedisPrimaryAcknowledgesNoWaitingWrite() throws Exception {
+    void replacedRedisPrimaryAcknowledgesNoWaitingWrite(boolean agentIsKilled) throws Exception {
         TestCluster cluster = redis();
         DatabaseServer old = cluster.awaitPrimary(TIMEOUT);
         try (Socket client = logIn(cluster, old)) {
@@ -158,7 +161,15 @@ class PausesIT {
                     return local.exists("late");
                 }
             });
-            cluster.agent(old.name()).thaw();
+            if (agentIsKilled) {
+                // As by systemd's watchdog, which has expired during the pause.
+                cluster.agent(old.name()).kill9();
+                Polling.await("the agent has exited", TIMEOUT)
+                        .until(() -> !cluster.agent(old.name()).isAlive());
+                cluster.agent(old.name()).start();
+            } else {
+                cluster.agent(old.name()).thaw();
+            }
             assertThatThrownBy(() -> reply(client)).isInstanceOf(SocketException.class);
         }
     }
