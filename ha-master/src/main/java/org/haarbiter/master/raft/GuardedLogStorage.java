@@ -76,11 +76,16 @@ final class GuardedLogStorage extends RocksDBLogStorage {
 
     @Override
     public int appendEntries(List<LogEntry> entries) {
-        int count = super.appendEntries(entries);
+        int count = guard.save() ? super.appendEntries(entries) : 0;
         if (count > 0) {
             guard.onStored(entries.get(count - 1).getId());
         }
         return count;
+    }
+
+    @Override
+    public boolean truncatePrefix(long firstIndexKept) {
+        return guard.save() && super.truncatePrefix(firstIndexKept);
     }
 
     @Override

@@ -21,8 +21,8 @@ import org.slf4j.LoggerFactory;
  * remembered outside the log.
  *
  * <p>The log cannot provide this: garbage at its end may be a write that never completed, or the remains of one that did. The other masters
- * cannot either, since a power cut tears all their logs. The entry is saved right after the log's own sync, by a thread for which no
- * commit waits. So damage within that one write's time goes unnoticed. Thread-safe.
+ * cannot either, since a power cut tears all their logs. The entry is saved right after the log's own sync, by a thread for which its
+ * commit does not wait. The log's next write does wait, because it rewrites the entry's page and may tear it. Thread-safe.
  */
 final class LostEntryGuard implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(LostEntryGuard.class);
@@ -31,7 +31,7 @@ final class LostEntryGuard implements AutoCloseable {
     private final LastEntryFile file;
 
     private final BiConsumer<String, Throwable> onFailure;
-    private final ExecutorService writer = Executors.newSingleThreadExecutor(DaemonThreads.factory("raft-last-entry"));
+    private final ExecutorService writer;
     private final AtomicBoolean saveQueued = new AtomicBoolean();
     private boolean closed;
 
@@ -46,6 +46,11 @@ final class LostEntryGuard implements AutoCloseable {
      * @param onFailure gets a message and its cause if the file cannot be written
      */
     LostEntryGuard(Path path, BiConsumer<String, Throwable> onFailure) throws RaftStartException {
+        this(path, onFailure, Executors.newSingleThreadExecutor(DaemonThreads.factory("raft-last-entry")));
+    }
+
+    LostEntryGuard(Path path, BiConsumer<String, Throwable> onFailure, ExecutorService writer) throws RaftStartException {
+        this.writer = writer;
         try {
             this.file = new LastEntryFile(path);
         } catch (IOException e) {
@@ -91,7 +96,12 @@ final class LostEntryGuard implements AutoCloseable {
         return save();
     }
 
-    private boolean save() {
+    /**
+     * Must precede each write to the log. Waits for the disk unless the last entry is already recorded.
+     *
+     * @return false if the file cannot be written
+     */
+    boolean save() {
         try {
             synchronized (file) {
                 LogId entry = acknowledged();
