@@ -30,10 +30,7 @@ final class GuardedLogStorage extends RocksDBLogStorage {
         if (!super.init(options)) {
             return false;
         }
-        guard.onStored(idAt(getLastLogIndex()));
-        if (guard.hasLostEntries()) {
-            failure = checkSoleVoter(options.getConfigurationManager().getLastConfiguration());
-        }
+        failure = check(options.getConfigurationManager().getLastConfiguration());
         if (failure != null) {
             shutdown();
         }
@@ -46,14 +43,24 @@ final class GuardedLogStorage extends RocksDBLogStorage {
         return failure;
     }
 
-    /** A sole voter elects itself while the node starts, without any request that the guard could deny. */
-    private @Nullable RaftStartException checkSoleVoter(ConfigurationEntry logged) {
+    private @Nullable RaftStartException check(ConfigurationEntry logged) {
         RaftOutter.SnapshotMeta snapshot;
         try {
             snapshot = OfflineLog.snapshotMeta(directory);
         } catch (IOException e) {
             return new RaftStartException("raft log: " + e.getMessage() + ". " + RaftStartException.DAMAGE_REMEDY, e);
         }
+        long lastIndex = getLastLogIndex();
+        // The library checks only both ends. A master with a gap could be elected, and no leader would fill it.
+        for (long index = snapshot == null ? 1 : snapshot.getLastIncludedIndex() + 1; index <= lastIndex; index++) {
+            if (getEntry(index) == null) {
+                return new RaftStartException(
+                        "raft log: entry " + index + " in " + directory.log() + " is missing or damaged. "
+                                + RaftStartException.DAMAGE_REMEDY,
+                        null);
+            }
+        }
+        guard.onStored(idAt(lastIndex));
         int voters = logged.isEmpty()
                 ? settings.initialMembers().size()
                 : logged.getConf().size();
@@ -61,6 +68,7 @@ final class GuardedLogStorage extends RocksDBLogStorage {
             guard.onStored(new LogId(snapshot.getLastIncludedIndex(), snapshot.getLastIncludedTerm()));
             voters = snapshot.getLastIncludedIndex() > logged.getId().getIndex() ? snapshot.getPeersCount() : voters;
         }
+        // A sole voter elects itself while the node starts, without any request that the guard could deny.
         return voters == 1 && guard.hasLostEntries()
                 ? new RaftStartException(
                         "raft log: " + guard.describeLoss() + " It names no other master that could have them. "

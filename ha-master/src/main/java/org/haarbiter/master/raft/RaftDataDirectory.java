@@ -358,7 +358,7 @@ final class RaftDataDirectory implements AutoCloseable {
         sync(path);
     }
 
-    private static void sync(Path directory) throws IOException {
+    static void sync(Path directory) throws IOException {
         try (FileChannel channel = FileChannel.open(directory, StandardOpenOption.READ)) {
             channel.force(true);
         }

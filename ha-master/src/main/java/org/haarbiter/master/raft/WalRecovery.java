@@ -12,15 +12,14 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
-import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import java.util.zip.CRC32C;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Cuts the damaged ends off the files to which RocksDB appends: its write-ahead logs (WAL) and its manifest. What remains is an earlier
- * state of the Raft log, never one with a gap. {@link LostEntryGuard} then knows whether an acknowledged entry is missing from it.
+ * Cuts the damaged ends off the files to which RocksDB appends: its write-ahead logs (WAL) and its manifest. It makes no cut that would leave
+ * a gap. {@link LostEntryGuard} then knows whether an acknowledged entry is missing from the end of the Raft log.
  *
  * <p>Both kinds of file consist of 32 KiB blocks. Each record has a masked CRC32C (4 bytes), a length (2), a type (1) and a payload. A write
  * that crosses a block boundary is split into several records. Source: "Write Ahead Log File Format" in the RocksDB wiki.
@@ -38,9 +37,6 @@ final class WalRecovery {
 
     /** A write to the WAL begins with the sequence number of its first operation (8 bytes), and the number of operations (4). */
     private static final int BATCH_HEADER_BYTES = 12;
-
-    /** A complete record may end in fewer zeros. */
-    private static final int MIN_UNWRITTEN_BYTES = 16;
 
     /**
      * The intact beginning of a file.
@@ -60,7 +56,7 @@ final class WalRecovery {
     private WalRecovery() {}
 
     /**
-     * Removes the damaged ends, and keeps the last one of each kind beside the directory.
+     * Removes the damaged ends, and keeps them beside the directory.
      *
      * @param directory the RocksDB directory, which must not be open; it may be missing
      * @throws RaftStartException if that would leave a gap, or a file cannot be read or truncated
@@ -70,8 +66,8 @@ final class WalRecovery {
             return;
         }
         try {
-            repairManifest(directory);
             repairWals(directory);
+            repairManifest(directory);
         } catch (IOException e) {
             throw new RaftStartException(
                     "raft log: the files in " + directory + " cannot be checked (" + e
@@ -103,7 +99,7 @@ final class WalRecovery {
             if (continuation != wal.nextSequence()) {
                 throw damaged(wal, "and later entries follow in another file");
             }
-            truncate(wal, directory.resolveSibling("discarded-wal"));
+            truncate(wal, directory);
         }
     }
 
@@ -111,7 +107,6 @@ final class WalRecovery {
         return Long.parseLong(file.toFile().getName().replace(".log", ""));
     }
 
-    /** RocksDB deletes files once the manifest has recorded that, so only a write that visibly never completed may be removed. */
     private static void repairManifest(Path directory) throws IOException, RaftStartException {
         Path current = directory.resolve("CURRENT");
         String name = Files.exists(current)
@@ -124,13 +119,12 @@ final class WalRecovery {
         if (!manifest.isDamaged()) {
             return;
         }
-        ByteBuffer bytes = manifest.bytes();
-        if (mayHaveBeenComplete(bytes, manifest.damageOffset())
-                || IntStream.range(manifest.damageOffset(), bytes.limit())
-                        .anyMatch(offset -> isIntact(bytes, offset))) {
-            throw damaged(manifest, "in a record that may have taken effect");
+        String loss = ManifestCheck.findLoss(
+                manifest.file(), Arrays.copyOf(manifest.bytes().array(), manifest.completeBytes()));
+        if (loss != null) {
+            throw damaged(manifest, "and without that part " + loss);
         }
-        truncate(manifest, directory.resolveSibling("discarded-manifest"));
+        truncate(manifest, directory);
     }
 
     private static RaftStartException damaged(Scan scan, String details) {
@@ -140,10 +134,13 @@ final class WalRecovery {
                 null);
     }
 
-    private static void truncate(Scan scan, Path copy) throws IOException {
+    private static void truncate(Scan scan, Path directory) throws IOException {
         byte[] tail = Arrays.copyOfRange(
                 scan.bytes().array(), scan.completeBytes(), scan.bytes().limit());
-        Files.write(copy, tail);
+        Path parent = directory.resolveSibling("");
+        Path copy = Files.createTempFile(parent, "discarded-" + scan.file().getFileName() + "-", "");
+        Files.write(copy, tail, StandardOpenOption.WRITE, StandardOpenOption.SYNC);
+        RaftDataDirectory.sync(parent);
         LOG.warn(
                 "raft log: the last {} bytes of {} are incomplete or damaged, as after a power failure. They are moved to {}.",
                 tail.length,
@@ -179,15 +176,6 @@ final class WalRecovery {
             }
         }
         return new Scan(file, bytes, completeBytes, offset, firstSequence, nextSequence);
-    }
-
-    private static boolean mayHaveBeenComplete(ByteBuffer bytes, int offset) {
-        if (!hasValidHeader(bytes, offset)) {
-            return false;
-        }
-        int end = recordEnd(bytes, offset);
-        return IntStream.range(Math.max(offset + HEADER_BYTES, end - MIN_UNWRITTEN_BYTES), end)
-                .anyMatch(index -> bytes.get(index) != 0);
     }
 
     /** Whether a record of a known type begins at this offset, and ends within its block and the file. */

@@ -8,6 +8,8 @@ import static org.haarbiter.master.raft.RaftCluster.proposeAll;
 
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
@@ -24,11 +26,15 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** Damages the files of real nodes, and starts the nodes again. */
 class WalRecoveryTest {
     private static final int PAGE = 4096;
+
+    /** A record that adds a table file has two keys and a unique ID, so it is longer than any other in a manifest. */
+    private static final int MIN_TABLE_RECORD_BYTES = 70;
 
     /** What happens to a file from the offset of a write on. */
     enum Damage {
@@ -252,11 +258,73 @@ class WalRecoveryTest {
     }
 
     @Test
-    void damagedManifestRecordPreventsStart() throws Exception {
+    void olderFileThatIsCutBetweenTwoRecordsPreventsStart() throws Exception {
+        Member member = start(1);
+        int offset = (int) Files.size(wal(member));
+        commit("lost");
+        member.stop();
+        Path older = wal(member);
+        byte[] bytes = Files.readAllBytes(older);
+        List<Path> manifest = files(member, "MANIFEST.*|CURRENT");
+        List<byte[]> contents = new ArrayList<>();
+        for (Path file : manifest) {
+            contents.add(Files.readAllBytes(file));
+        }
+        member.start();
+        commit("later");
+        member.stop();
+        for (int i = 0; i < manifest.size(); i++) {
+            Files.write(manifest.get(i), contents.get(i));
+        }
+        Files.write(older, Arrays.copyOf(bytes, offset));
+
+        assertThatThrownBy(member::start).hasMessageContainingAll("is missing or damaged", "ha-master restore");
+    }
+
+    /** A restart moves the entries to one table file for each column family, and then deletes their write-ahead log. */
+    @ParameterizedTest
+    @CsvSource({"OVERWRITTEN, 1", "OVERWRITTEN, 2", "CUT_SHORT, 2", "ZEROED, 2"})
+    void manifestIsCutOnlyIfTheSourcesOfItsTablesStillExist(Damage damage, int lostTables) throws Exception {
         Member member = start(1);
         member.stop();
-        Damage.END_OVERWRITTEN.apply(files(member, "MANIFEST.*").get(0), 0);
+        Path source = wal(member);
+        byte[] sourceBytes = Files.readAllBytes(source);
+        member.start();
+        commit("later");
+        member.stop();
+        List<Path> tables = files(member, ".*\\.sst");
+        Path manifest = files(member, "MANIFEST.*").get(0);
+        List<Integer> records = tableRecords(manifest);
+        assertThat(records).hasSize(2 * tables.size());
+        int offset = records.get(records.size() - 2 * lostTables);
+        int end = records.get(records.size() - 2 * lostTables + 1);
+        Files.write(manifest, Arrays.copyOf(Files.readAllBytes(manifest), end));
+        damage.apply(manifest, offset);
+        byte[] damaged = Files.readAllBytes(manifest);
 
-        assertThatThrownBy(member::start).hasMessageContainingAll("MANIFEST", "may have taken effect");
+        assertThatThrownBy(member::start).hasMessageContainingAll("MANIFEST", ".sst would be lost");
+        assertThat(manifest).hasBinaryContent(damaged);
+        assertThat(tables).allMatch(Files::exists);
+
+        // After the first table's record, RocksDB ignores the old write-ahead log.
+        if (lostTables == tables.size()) {
+            Files.write(source, sourceBytes);
+            Files.write(source.resolveSibling("000900.sst"), garbage(PAGE));
+            member.start();
+            commit("after");
+        }
+    }
+
+    /** The start and the end of each record that adds a table file. */
+    private static List<Integer> tableRecords(Path manifest) throws IOException {
+        ByteBuffer bytes = ByteBuffer.wrap(Files.readAllBytes(manifest)).order(ByteOrder.LITTLE_ENDIAN);
+        List<Integer> offsets = new ArrayList<>();
+        for (int start = 0, end; start < bytes.limit(); start = end) {
+            end = start + 7 + bytes.getShort(start + 4);
+            if (end - start > MIN_TABLE_RECORD_BYTES) {
+                offsets.addAll(List.of(start, end));
+            }
+        }
+        return offsets;
     }
 }
