@@ -3,6 +3,7 @@ package org.haarbiter.master.raft;
 import com.alipay.sofa.jraft.conf.ConfigurationEntry;
 import com.alipay.sofa.jraft.entity.LogEntry;
 import com.alipay.sofa.jraft.entity.LogId;
+import com.alipay.sofa.jraft.entity.PeerId;
 import com.alipay.sofa.jraft.entity.RaftOutter;
 import com.alipay.sofa.jraft.option.LogStorageOptions;
 import com.alipay.sofa.jraft.option.RaftOptions;
@@ -61,15 +62,17 @@ final class GuardedLogStorage extends RocksDBLogStorage {
             }
         }
         guard.onStored(idAt(lastIndex));
-        int voters = logged.isEmpty()
-                ? settings.initialMembers().size()
-                : logged.getConf().size();
+        List<String> voters = logged.isEmpty()
+                ? settings.initialMembers().stream()
+                        .map(member -> PeerTransport.peerId(member).toString())
+                        .toList()
+                : logged.listPeers().stream().map(PeerId::toString).toList();
         if (snapshot != null) {
             guard.onStored(new LogId(snapshot.getLastIncludedIndex(), snapshot.getLastIncludedTerm()));
-            voters = snapshot.getLastIncludedIndex() > logged.getId().getIndex() ? snapshot.getPeersCount() : voters;
+            voters = snapshot.getLastIncludedIndex() > logged.getId().getIndex() ? snapshot.getPeersList() : voters;
         }
         // A sole voter elects itself while the node starts, without any request that the guard could deny.
-        return voters == 1 && guard.hasLostEntries()
+        return voters.equals(List.of(PeerTransport.peerId(settings.self()).toString())) && guard.hasLostEntries()
                 ? new RaftStartException(
                         "raft log: " + guard.describeLoss() + " It names no other master that could have them. "
                                 + RaftStartException.DAMAGE_REMEDY,

@@ -165,6 +165,8 @@ public final class JraftNode implements ReplicatedLog {
             // Register before binding, or an early request from a peer would find no processor.
             RaftRpcServerFactory.addRaftRequestProcessors(transport.server(), requestExecutor, null);
             transport.server().filterVotes(last -> guard.allowsVote(last) && emptyLogGuard.allowsVote(last.getIndex()));
+            // A lost entry may be the one that added the candidate.
+            transport.server().grantPreVotesWhile(() -> logOpen && leader == null && guard.hasLostEntries());
             transport
                     .server()
                     .registerProcessor(new PeerRequestProcessor<>(

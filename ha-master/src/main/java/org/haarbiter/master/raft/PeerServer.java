@@ -38,6 +38,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 import org.haarbiter.common.protocol.FormatVersion;
 import org.haarbiter.common.protocol.GenerationRequest;
@@ -87,6 +88,7 @@ final class PeerServer implements RpcServer {
 
     private final LeaderContactMonitor leaderContact = new LeaderContactMonitor();
     private volatile Predicate<LogId> voteFilter = lastEntry -> true;
+    private volatile BooleanSupplier grantsPreVotes = () -> false;
     private volatile boolean rejecting;
     private volatile @Nullable Channel serverChannel;
 
@@ -167,6 +169,14 @@ final class PeerServer implements RpcServer {
     /** Denies votes and pre-votes to candidates whose last log entry the filter rejects. The filter must not block. */
     void filterVotes(Predicate<LogId> filter) {
         voteFilter = filter;
+    }
+
+    /**
+     * Grants the pre-votes that pass the filter while the condition holds, which must not block. The library denies them to a candidate that
+     * its log does not name as a member. A pre-vote changes no state, and the vote itself has no such check.
+     */
+    void grantPreVotesWhile(BooleanSupplier condition) {
+        grantsPreVotes = condition;
     }
 
     /** The gaps between the leader's messages. */
@@ -304,14 +314,16 @@ final class PeerServer implements RpcServer {
                         .build());
                 return;
             }
-            if (frame.message() instanceof RpcRequests.RequestVoteRequest vote
-                    && !voteFilter.test(new LogId(vote.getLastLogIndex(), vote.getLastLogTerm()))) {
-                // Term 0 leaves the candidate's term as it is.
-                call.sendResponse(RpcRequests.RequestVoteResponse.newBuilder()
-                        .setTerm(0)
-                        .setGranted(false)
-                        .build());
-                return;
+            if (frame.message() instanceof RpcRequests.RequestVoteRequest vote) {
+                boolean allowed = voteFilter.test(new LogId(vote.getLastLogIndex(), vote.getLastLogTerm()));
+                if (!allowed || (vote.getPreVote() && grantsPreVotes.getAsBoolean())) {
+                    // Term 0 leaves the candidate's term as it is.
+                    call.sendResponse(RpcRequests.RequestVoteResponse.newBuilder()
+                            .setTerm(0)
+                            .setGranted(allowed)
+                            .build());
+                    return;
+                }
             }
             try {
                 Executor executor = frame.kind() == RaftMessageKind.APPEND ? appendExecutor : processor.executor();

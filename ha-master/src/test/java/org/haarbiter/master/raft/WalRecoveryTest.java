@@ -1,5 +1,6 @@
 package org.haarbiter.master.raft;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -224,6 +225,33 @@ class WalRecoveryTest {
 
         leader.start();
         cluster.awaitReplicated(values);
+    }
+
+    /** The second master's log falls back to the first as the only voter, and the first one's to both of them. */
+    @Test
+    void mastersThatLostMembershipChangesElectTheMasterThatWasAdded() throws Exception {
+        Member first = start(1);
+        Member second = cluster.newJoiningMember();
+        second.start();
+        first.node().addMember(second.address()).get(30, TimeUnit.SECONDS);
+        commit("two masters");
+        int offset = (int) Files.size(wal(first));
+        Member leader = cluster.awaitLeader();
+        Member third = cluster.newJoiningMember();
+        third.start();
+        leader.node().addMember(third.address()).get(30, TimeUnit.SECONDS);
+        commit("three masters");
+        cluster.running().forEach(Member::kill);
+        Damage.OVERWRITTEN.apply(wal(first), offset);
+        Damage.OVERWRITTEN.apply(
+                wal(second),
+                Files.readString(wal(second), ISO_8859_1).indexOf(second.address().toString()));
+
+        for (Member member : List.of(first, second, third)) {
+            member.start();
+        }
+
+        commit("after");
     }
 
     @Test
