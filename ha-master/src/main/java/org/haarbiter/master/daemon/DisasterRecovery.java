@@ -74,7 +74,8 @@ final class DisasterRecovery {
                     backup.index(),
                     masters(),
                     "masters-restored",
-                    "is restored from a backup (" + backup.summary() + ")");
+                    "is restored from a backup (" + backup.summary() + ")",
+                    null);
         }
         out.println(
                 masters().size() == 1
@@ -93,6 +94,10 @@ final class DisasterRecovery {
             OfflineLog.LastEntry end = log.read(replay);
             String position = "term " + end.term() + ", index " + end.index();
             out.println("The log of " + settings.name() + " ends at " + position + ".");
+            String loss = log.describeLoss(end);
+            if (loss != null) {
+                out.println(loss);
+            }
             if (dryRun) {
                 return;
             }
@@ -103,7 +108,8 @@ final class DisasterRecovery {
                     Math.max(end.term(), end.index()),
                     List.of(settings.self().raft()),
                     "masters-recovered",
-                    "is recovered from its own log (" + position + ") as the only voter");
+                    "is recovered from its own log (" + position + ") as the only voter",
+                    loss);
         }
         out.println(
                 "Next: start this master. Then add the others, each after 'ha-master reset', with 'hactl master add'.");
@@ -149,13 +155,17 @@ final class DisasterRecovery {
             long highestKnown,
             List<HostPort> voters,
             String kind,
-            String description)
+            String description,
+            @Nullable String loss)
             throws RaftStartException, IOException {
         long now = System.currentTimeMillis();
         long generation = log.nextGeneration(highestKnown, masters(), now);
         String text = "master " + settings.name() + " " + description + ", and starts generation " + generation;
         TreeMap<String, String> details = new TreeMap<>(Map.of(
                 "master", settings.name(), "generation", String.valueOf(generation), "voters", voters.toString()));
+        if (loss != null) {
+            details.put("loss", loss);
+        }
         AuditEvent event = new AuditEvent(generation, now, "", 0, kind, operator, text, details);
         printMoved(log.startGeneration(generation, codec.state(state.withNewGeneration(event)), voters));
         out.println("The " + text + ".");

@@ -49,7 +49,8 @@ final class LostEntryGuard implements AutoCloseable {
         this(path, onFailure, Executors.newSingleThreadExecutor(DaemonThreads.factory("raft-last-entry")));
     }
 
-    LostEntryGuard(Path path, BiConsumer<String, Throwable> onFailure, ExecutorService writer) throws RaftStartException {
+    LostEntryGuard(Path path, BiConsumer<String, Throwable> onFailure, ExecutorService writer)
+            throws RaftStartException {
         this.writer = writer;
         try {
             this.file = new LastEntryFile(path);
@@ -141,6 +142,10 @@ final class LostEntryGuard implements AutoCloseable {
     }
 
     synchronized String describeLoss() {
+        return describeLoss(stored, acknowledged);
+    }
+
+    static String describeLoss(LogId stored, LogId acknowledged) {
         return "This master's log has lost entries that may be committed: it ends at term " + stored.getTerm()
                 + ", index "
                 + stored.getIndex() + ", but had reached term " + acknowledged.getTerm() + ", index "

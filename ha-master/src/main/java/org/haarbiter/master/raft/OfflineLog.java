@@ -4,6 +4,7 @@ import com.alipay.sofa.jraft.conf.ConfigurationManager;
 import com.alipay.sofa.jraft.entity.EnumOutter;
 import com.alipay.sofa.jraft.entity.LocalStorageOutter;
 import com.alipay.sofa.jraft.entity.LogEntry;
+import com.alipay.sofa.jraft.entity.LogId;
 import com.alipay.sofa.jraft.entity.PeerId;
 import com.alipay.sofa.jraft.entity.RaftOutter;
 import com.alipay.sofa.jraft.entity.codec.v2.LogEntryV2CodecFactory;
@@ -142,7 +143,7 @@ public final class OfflineLog implements AutoCloseable {
 
     /**
      * Reads the newest snapshot and every later entry. That includes entries that were not known to be committed, as an elected leader
-     * would commit them too.
+     * would commit them too. A damaged end is skipped, and stays in the log.
      *
      * @throws RaftStartException if there is no log of this arbiter cluster and format version
      * @throws IOException if the log is damaged
@@ -151,7 +152,9 @@ public final class OfflineLog implements AutoCloseable {
         RaftDataDirectory.checkFormatVersion(settings.dataDirectory().toAbsolutePath());
         LastEntry end = new LastEntry(0, 0);
         if (directory.belongsTo(settings.clusterId())) {
-            end = readEntries(readSnapshot(reader), reader);
+            try (LogCopy copy = new LogCopy(directory.log())) {
+                end = readEntries(copy.path(), readSnapshot(reader), reader);
+            }
         }
         if (end.index() == 0) {
             throw new RaftStartException(
@@ -160,6 +163,16 @@ public final class OfflineLog implements AutoCloseable {
                     null);
         }
         return end;
+    }
+
+    /** Describes the acknowledged entries that a log with this end has lost; null if it has lost none. */
+    public @Nullable String describeLoss(LastEntry end) throws RaftStartException {
+        LogId stored = new LogId(end.index(), end.term());
+        try (LastEntryFile file = new LastEntryFile(directory.lastEntry())) {
+            return stored.compareTo(file.entry()) < 0 ? LostEntryGuard.describeLoss(stored, file.entry()) : null;
+        } catch (IOException e) {
+            return "It is unknown whether this master's log has lost entries (" + e + ").";
+        }
     }
 
     private LastEntry readSnapshot(Reader reader) throws IOException {
@@ -187,15 +200,15 @@ public final class OfflineLog implements AutoCloseable {
         }
     }
 
-    private LastEntry readEntries(LastEntry snapshot, Reader reader) throws RaftStartException, IOException {
+    private LastEntry readEntries(Path copy, LastEntry snapshot, Reader reader) throws RaftStartException, IOException {
         directory.loadNativeLibrary();
         LogStorageTuning.apply();
-        WalRecovery.run(directory.log());
+        WalRecovery.run(copy);
         LogStorageOptions options = new LogStorageOptions();
         options.setGroupId(settings.groupId());
         options.setConfigurationManager(new ConfigurationManager());
         options.setLogEntryCodecFactory(LogEntryV2CodecFactory.getInstance());
-        RocksDBLogStorage log = new RocksDBLogStorage(directory.log().toString(), new RaftOptions());
+        RocksDBLogStorage log = new RocksDBLogStorage(copy.toString(), new RaftOptions());
         if (!log.init(options)) {
             throw new IOException("the log in " + directory.log() + " cannot be opened");
         }

@@ -155,6 +155,19 @@ class WalRecoveryTest {
         proposeAll(member, "x".repeat(300), 1);
         member.stop();
         damage.apply(wal(member), offset);
+        Path wal = wal(member);
+        byte[] damaged = Files.readAllBytes(wal);
+        try (OfflineLog log = new OfflineLog(member.settings)) {
+            OfflineLog.LastEntry end = log.read(new OfflineLog.Reader() {
+                @Override
+                public void onSnapshot(byte[] state) {}
+
+                @Override
+                public void onEntry(long index, byte[] entry) {}
+            });
+            assertThat(log.describeLoss(end)).contains("has lost entries");
+        }
+        assertThat(wal).hasBinaryContent(damaged);
 
         for (int attempt = 0; attempt < 2; attempt++) {
             assertThatThrownBy(member::start).hasMessageContainingAll("has lost entries", "ha-master recover");
@@ -245,7 +258,8 @@ class WalRecoveryTest {
         Damage.OVERWRITTEN.apply(wal(first), offset);
         Damage.OVERWRITTEN.apply(
                 wal(second),
-                Files.readString(wal(second), ISO_8859_1).indexOf(second.address().toString()));
+                Files.readString(wal(second), ISO_8859_1)
+                        .indexOf(second.address().toString()));
 
         for (Member member : List.of(first, second, third)) {
             member.start();

@@ -97,7 +97,7 @@ class PowerCutIT {
         assertThat(HactlRunner.capture(cluster, "status").combined()).contains("ha-master recover");
 
         killAll();
-        assertThat(haMaster("m3", "recover", "--dry-run")).contains("ends at term");
+        assertThat(haMaster("m3", "recover", "--dry-run")).contains("ends at term", "has lost entries");
         haMaster("m3", "recover");
         cluster.master("m3").start();
         for (String master : List.of("m1", "m2")) {
@@ -107,6 +107,8 @@ class PowerCutIT {
         }
 
         assertThat(hactl("log")).contains("before-the-loss").doesNotContain("on-no-master");
+        Polling.await("the loss is audited", TIMEOUT)
+                .until(() -> read(directory("m3").resolve("audit.jsonl")).contains("has lost entries"));
         cluster.recover(TIMEOUT);
         DatabaseServer primary = cluster.awaitPrimary(TIMEOUT);
         primary.kill9();
