@@ -40,6 +40,7 @@ final class OpenSlotMonitor {
     private @Nullable OwnSlots lastSlots;
     private @Nullable Long changedNanos;
     private Path file = Path.of("");
+    private boolean warned;
     private CompletableFuture<String> lastRead = CompletableFuture.completedFuture("");
 
     /** The executor reads the file, whose disk may be the reason why the node hangs. */
@@ -56,6 +57,10 @@ final class OpenSlotMonitor {
         lastStatus = status;
         lastSlots = slots;
         file = nodesFile;
+        warned = false;
+        if (lastRead.isDone()) {
+            lastRead = CompletableFuture.completedFuture("");
+        }
         List<String> open = slots.open();
         Map<String, Long> since = new HashMap<>();
         open.forEach(slot -> since.put(slot, openSinceNanos.getOrDefault(slot, nowNanos)));
@@ -83,9 +88,19 @@ final class OpenSlotMonitor {
                 || (state != ServerState.DEAD && state != ServerState.HUNG && state != ServerState.STARTING)) {
             return observation;
         }
-        OwnSlots saved = ClusterNodes.ownSlots(readFile());
-        // In a container, the path may lead to another node's file.
-        if (saved == null || !saved.id().equals(probed.id())) {
+        // A read that fails proves nothing, so the slots of the previous one count, even if it was late.
+        OwnSlots previous = slotsIn(lastRead.getNow(""), probed);
+        OwnSlots saved = slotsIn(readFile(), probed);
+        OwnSlots newest = saved != null ? saved : previous;
+        if (newest != null) {
+            status = status.withOpenSlots(new ShardStatus.OpenSlots(newest.peers(), false));
+            lastStatus = status;
+        }
+        if (saved == null) {
+            if (!warned) {
+                warned = true;
+                LOG.warn("{} is unreadable, slow or of another node, so a new slot migration may go unnoticed", file);
+            }
             return observation.withShard(status);
         }
         boolean settled =
@@ -93,6 +108,12 @@ final class OpenSlotMonitor {
         List<String> peers = saved.peers();
         return observation.withShard(
                 status.withOpenSlots(new ShardStatus.OpenSlots(peers, settled && peers.isEmpty())));
+    }
+
+    private static @Nullable OwnSlots slotsIn(String content, OwnSlots probed) {
+        OwnSlots saved = ClusterNodes.ownSlots(content);
+        // In a container, the path may lead to another node's file.
+        return saved != null && saved.id().equals(probed.id()) ? saved : null;
     }
 
     /** The file's content; empty if it cannot be read in time. */

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import org.haarbiter.agent.engine.Observation;
@@ -82,6 +83,23 @@ class OpenSlotMonitorTest {
         save(NODE + "0-99");
 
         assertThat(reported(ServerState.HUNG, 1)).isEqualTo(OpenSlots.NONE);
+    }
+
+    @Test
+    void slowReadsKeepAnOpenSlotUntilTheNodeResponds() throws IOException {
+        List<Runnable> reads = new ArrayList<>();
+        monitor = new OpenSlotMonitor(reads::add);
+        probe("0-99", 0);
+        save(NODE + "0-99 [5->-bb]");
+        assertThat(reported(ServerState.HUNG, 1)).isEqualTo(OpenSlots.NONE);
+        reads.remove(0).run();
+
+        assertThat(reported(ServerState.HUNG, 2).peers()).containsExactly("bb");
+        assertThat(reported(ServerState.HUNG, 3).peers()).containsExactly("bb");
+
+        reads.remove(0).run();
+        probe("0-99", 4);
+        assertThat(reported(ServerState.HUNG, 5)).isEqualTo(OpenSlots.NONE);
     }
 
     @Test
