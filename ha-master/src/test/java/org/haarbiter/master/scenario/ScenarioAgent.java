@@ -139,6 +139,7 @@ final class ScenarioAgent {
     boolean slotsSettled = true;
 
     boolean primaryFailed;
+    int nodeTimeoutMillis = NODE_TIMEOUT_MILLIS;
     private int primaries = 3;
     private List<String> nodes = List.of();
     private List<String> virtualIps = List.of();
@@ -545,7 +546,7 @@ final class ScenarioAgent {
                                                 new ShardStatus.Primary(
                                                         group + "/" + (source == null ? host : source.host()),
                                                         primaryFailed,
-                                                        NODE_TIMEOUT_MILLIS))
+                                                        nodeTimeoutMillis))
                                         : null,
                                 pausedMillis),
                         new ReplicationStatus(

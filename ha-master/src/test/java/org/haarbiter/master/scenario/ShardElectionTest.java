@@ -173,6 +173,44 @@ class ShardElectionTest extends TenGroupFixture {
     }
 
     @Test
+    void primaryThatHangsInAnotherShardDelaysAnElectionOnlyBriefly() {
+        startShards(5);
+        ScenarioLine line = new ScenarioLine("", 1, List.of("heartbeat"));
+        agent(new MemberName("s2", "a")).slotsSettled = false;
+        agent(new MemberName("s2", "a")).set(line, "probed", "no");
+        agent(new MemberName("s1", "a")).slotsSettled = false;
+        agent(new MemberName("s1", "a")).killServer();
+        advance(TIMEOUT_MILLIS);
+        assertThat(electionVerdict("s1")).contains("to report whether it has begun a slot migration");
+
+        advance(2 * TIMEOUT_MILLIS);
+        assertThat(group("s1").primary()).isEqualTo("b");
+    }
+
+    @Test
+    void replicaCannotExtendTheWaitForAMigration() {
+        startShards(3);
+        agent(new MemberName("s1", "b")).nodeTimeoutMillis = Integer.MAX_VALUE;
+        agent(new MemberName("s1", "a")).migrationPeer = "s2/a";
+        agent(new MemberName("s1", "a")).killServer();
+        advance(2 * ScenarioAgent.NODE_TIMEOUT_MILLIS + 1_500);
+
+        assertThat(group("s1").primary()).isEqualTo("b");
+    }
+
+    @Test
+    void anyReplicaThatKnowsOfTheFailureEndsTheWait() {
+        agents.put(new MemberName("s1", "c"), ScenarioAgent.ofShard("s1", "c", "a", 3));
+        startShards(3);
+        agent(new MemberName("s1", "c")).primaryFailed = true;
+        agent(new MemberName("s1", "a")).migrationPeer = "s2/a";
+        agent(new MemberName("s1", "a")).killServer();
+        advance(1_500);
+
+        assertThat(group("s1").primary()).isNotEqualTo("a");
+    }
+
+    @Test
     void migrationBetweenOtherShardsDelaysNoElection() {
         startShards(3);
         agent(new MemberName("s2", "a")).migrationPeer = "s3/a";

@@ -2,6 +2,8 @@ package org.haarbiter.master.core.rules;
 
 import static org.haarbiter.master.core.rules.RedisClusterSnapshot.statusOf;
 
+import java.util.List;
+import java.util.Objects;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ShardStatus;
 import org.haarbiter.master.core.observed.GroupSnapshot;
@@ -22,7 +24,11 @@ final class ReshardingCheck {
      */
     private static final int MAX_WAIT_TIMEOUTS = 2;
 
-    private static final long MAX_NODE_TIMEOUT_MILLIS = Integer.MAX_VALUE;
+    /** Limits the delay that a compromised member can cause. */
+    private static final long MAX_NODE_TIMEOUT_MILLIS = 120_000;
+
+    /** A primary that has not reported within this many heartbeat timeouts has a problem of its own, which must not delay this shard. */
+    private static final int MAX_REPORT_TIMEOUTS = 2;
 
     private ReshardingCheck() {}
 
@@ -46,19 +52,21 @@ final class ReshardingCheck {
     /** The primary had stopped responding by {@code failedNanos}. */
     private static @Nullable Block check(RedisClusterSnapshot cluster, long failedNanos) {
         GroupSnapshot shard = cluster.own();
-        for (ReceivedReport replica : shard.reports().values()) {
-            ShardStatus status = statusOf(replica);
-            if (status == null || !ShardElections.isReplicaOfPrimary(shard, replica)) {
-                continue;
-            }
-            ShardStatus.Primary primary = status.primary();
-            long maxWaitMillis = MAX_WAIT_TIMEOUTS * Math.min(primary.nodeTimeoutMillis(), MAX_NODE_TIMEOUT_MILLIS);
-            boolean overdue = shard.nowNanos() - failedNanos >= Nanos.ofMillis(maxWaitMillis)
-                    && !shard.isInState(ServerState.STARTING, shard.adopted().primary());
-            String reason = primary.failed() || overdue ? null : waitReason(cluster, primary, failedNanos);
-            return reason == null ? null : new Block(reason);
+        List<ShardStatus.Primary> views = shard.reports().values().stream()
+                .filter(replica -> ShardElections.isReplicaOfPrimary(shard, replica))
+                .map(replica -> Objects.requireNonNull(statusOf(replica)).primary())
+                .toList();
+        // A replica that is cut off from the cluster bus does not learn of the failure.
+        if (views.isEmpty() || views.stream().anyMatch(ShardStatus.Primary::failed)) {
+            return null;
         }
-        return null;
+        ShardStatus own = primaryStatus(shard);
+        ShardStatus.Primary primary = own != null ? own.primary() : views.get(0);
+        long maxWaitMillis = MAX_WAIT_TIMEOUTS * Math.min(primary.nodeTimeoutMillis(), MAX_NODE_TIMEOUT_MILLIS);
+        boolean overdue = shard.nowNanos() - failedNanos >= Nanos.ofMillis(maxWaitMillis)
+                && !shard.isInState(ServerState.STARTING, shard.adopted().primary());
+        String reason = overdue ? null : waitReason(cluster, primary, failedNanos);
+        return reason == null ? null : new Block(reason);
     }
 
     private static @Nullable String waitReason(
@@ -79,7 +87,9 @@ final class ReshardingCheck {
                     + " takes part in a slot migration, which an election would break. It may return until Redis Cluster"
                     + " declares it failed (cluster-node-timeout is " + primary.nodeTimeoutMillis() + " ms)";
         }
-        return silent == null || isRuledOut(cluster.own())
+        long reportNanos =
+                MAX_REPORT_TIMEOUTS * Nanos.ofMillis(cluster.own().settings().heartbeatTimeoutMillis());
+        return silent == null || isRuledOut(cluster.own()) || cluster.own().nowNanos() - failedNanos >= reportNanos
                 ? null
                 : "waiting for " + silent + " to report whether it has begun a slot migration with " + name;
     }
