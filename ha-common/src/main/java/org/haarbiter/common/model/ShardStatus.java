@@ -13,6 +13,7 @@ import java.util.List;
  * @param currentEpoch the highest epoch that the node knows. Its election would use the next one
  * @param automaticFailover true if some node of any shard may start an election that no agent has requested
  * @param primary the shard's primary, which may be this node
+ * @param persistent true if the node has an append-only file. Otherwise it restarts empty or with old data
  */
 public record ShardStatus(
         String cluster,
@@ -22,7 +23,8 @@ public record ShardStatus(
         OpenSlots openSlots,
         long currentEpoch,
         boolean automaticFailover,
-        Primary primary) {
+        Primary primary,
+        boolean persistent) {
 
     /** Redis Cluster abandons a requested election after this time. It is not configurable. */
     public static final long ELECTION_TIMEOUT_MILLIS = 5_000;
@@ -60,6 +62,14 @@ public record ShardStatus(
     /** A copy with these open slots. */
     public ShardStatus withOpenSlots(OpenSlots slots) {
         return new ShardStatus(
-                cluster, primaries, configEpoch, servesSlots, slots, currentEpoch, automaticFailover, primary);
+                cluster,
+                primaries,
+                configEpoch,
+                servesSlots,
+                slots,
+                currentEpoch,
+                automaticFailover,
+                primary,
+                persistent);
     }
 }

@@ -286,7 +286,8 @@ public final class MessageDecoder {
                 new ShardStatus.Primary(
                         bounded("report.shard.primary_id", message.getPrimaryId(), WireLimits.MAX_NAME),
                         message.getPrimaryFailed(),
-                        nonNegative("report.shard.node_timeout_millis", message.getNodeTimeoutMillis())));
+                        nonNegative("report.shard.node_timeout_millis", message.getNodeTimeoutMillis())),
+                message.getPersistent());
     }
 
     private static Severity severity(SeverityMessage message) {

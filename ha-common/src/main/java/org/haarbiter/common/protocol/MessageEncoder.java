@@ -307,6 +307,7 @@ public final class MessageEncoder {
                     .setPrimaryId(shard.primary().id())
                     .setPrimaryFailed(shard.primary().failed())
                     .setNodeTimeoutMillis(shard.primary().nodeTimeoutMillis())
+                    .setPersistent(shard.persistent())
                     .setCurrentEpoch(shard.currentEpoch())
                     .setAutomaticFailover(shard.automaticFailover()));
         }

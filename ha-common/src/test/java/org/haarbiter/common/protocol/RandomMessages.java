@@ -88,7 +88,8 @@ public final class RandomMessages {
                                                 random.nextBoolean()),
                                         random.nextInt(100),
                                         random.nextBoolean(),
-                                        new ShardStatus.Primary(text(40), random.nextBoolean(), random.nextInt(60_000)))
+                                        new ShardStatus.Primary(text(40), random.nextBoolean(), random.nextInt(60_000)),
+                                        random.nextBoolean())
                                 : null,
                         count()),
                 new ReplicationStatus(

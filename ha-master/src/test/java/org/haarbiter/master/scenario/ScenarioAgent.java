@@ -139,6 +139,7 @@ final class ScenarioAgent {
     boolean slotsSettled = true;
 
     boolean primaryFailed;
+    boolean persistent = true;
     int nodeTimeoutMillis = NODE_TIMEOUT_MILLIS;
     private int primaries = 3;
     private List<String> nodes = List.of();
@@ -546,7 +547,8 @@ final class ScenarioAgent {
                                                 new ShardStatus.Primary(
                                                         group + "/" + (source == null ? host : source.host()),
                                                         primaryFailed,
-                                                        nodeTimeoutMillis))
+                                                        nodeTimeoutMillis),
+                                                persistent)
                                         : null,
                                 pausedMillis),
                         new ReplicationStatus(

@@ -211,6 +211,18 @@ class ShardElectionTest extends TenGroupFixture {
     }
 
     @Test
+    void electionDoesNotWaitForAPrimaryThatWouldRestartEmpty() {
+        startShards(3);
+        agent(new MemberName("s1", "a")).persistent = false;
+        agent(new MemberName("s2", "a")).migrationPeer = "s1/a";
+        advance(1_000);
+        agent(new MemberName("s1", "a")).killServer();
+        advance(1_500);
+
+        assertThat(group("s1").primary()).isEqualTo("b");
+    }
+
+    @Test
     void migrationBetweenOtherShardsDelaysNoElection() {
         startShards(3);
         agent(new MemberName("s2", "a")).migrationPeer = "s3/a";

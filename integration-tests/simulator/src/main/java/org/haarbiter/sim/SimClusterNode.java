@@ -264,7 +264,8 @@ final class SimClusterNode extends SimProcess {
                 new ShardStatus.Primary(
                         primary.name,
                         !isPrimary() && eventQueue.now() - lastContactNanos > NODE_TIMEOUT_NANOS,
-                        NODE_TIMEOUT_NANOS / 1_000_000));
+                        NODE_TIMEOUT_NANOS / 1_000_000),
+                true);
         return new Observation(
                 new ServerStatus(ServerState.RUNNING, "", instance(), name, "7.0.15", isPrimary() && !fenced, status),
                 new ReplicationStatus(

@@ -71,7 +71,7 @@ final class ClusterNodes {
      *
      * @param currentEpoch {@code cluster_current_epoch} of {@code CLUSTER INFO}
      */
-    static @Nullable ShardStatus parse(String text, long currentEpoch, long nodeTimeoutMillis) {
+    static @Nullable ShardStatus parse(String text, long currentEpoch, long nodeTimeoutMillis, boolean persistent) {
         TreeSet<String> failed = new TreeSet<>();
         TreeSet<String> ids = new TreeSet<>();
         int primaries = 0;
@@ -103,7 +103,8 @@ final class ClusterNodes {
                 new ShardStatus.OpenSlots(slotsOf(own).peers(), false),
                 currentEpoch,
                 automaticFailover,
-                new ShardStatus.Primary(primary, failed.contains(primary), nodeTimeoutMillis));
+                new ShardStatus.Primary(primary, failed.contains(primary), nodeTimeoutMillis),
+                persistent);
     }
 
     private static boolean hasFlag(List<String> fields, String flag) {

@@ -139,7 +139,10 @@ final class RedisClusterProbe extends RedisServerProbe {
         latestConfig = config;
         String nodes = RedisConnection.text(responses.get(2));
         ShardStatus shard = ClusterNodes.parse(
-                nodes, currentEpoch.find() ? Long.parseLong(currentEpoch.group(1)) : 0, nodeTimeoutMillis(config));
+                nodes,
+                currentEpoch.find() ? Long.parseLong(currentEpoch.group(1)) : 0,
+                nodeTimeoutMillis(config),
+                persistenceBlocker(config) == null);
 
         List<Problem> blockers = blockers(info, config, now);
         if (!RedisConnection.text(responses.get(4)).equals("OK")) {

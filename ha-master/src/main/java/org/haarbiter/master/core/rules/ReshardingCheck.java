@@ -46,7 +46,12 @@ final class ReshardingCheck {
 
     /** The verdict that delays the forced election of a failover; null if it may start. */
     static @Nullable Block delayElection(RedisClusterSnapshot cluster) {
-        return check(cluster, cluster.own().observations().phaseSinceNanos());
+        // The replicas would copy a primary that restarts without its data. An open slot can be repaired, but that
+        // cannot.
+        ShardStatus own = primaryStatus(cluster.own());
+        return own != null && !own.persistent()
+                ? null
+                : check(cluster, cluster.own().observations().phaseSinceNanos());
     }
 
     /** The primary had stopped responding by {@code failedNanos}. */
