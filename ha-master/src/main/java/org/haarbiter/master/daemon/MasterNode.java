@@ -517,7 +517,6 @@ public final class MasterNode implements AutoCloseable {
     }
 
     private void publishSentinelEvent(String channel, String message) {
-        LOG.info("sentinel: {} {}", channel, message);
         if (sentinel != null) {
             sentinel.publish(channel, message);
         }

@@ -121,7 +121,7 @@ public final class SentinelGroups implements SentinelCommandHandler.GroupSource 
         if (adopted == null) {
             events.announcePrimary(name, group.primary());
         }
-        events.announceMembers(group);
+        events.announceMembers(group, lastTick.nanos());
     }
 
     @Override

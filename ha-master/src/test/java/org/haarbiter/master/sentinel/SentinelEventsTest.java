@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.master.sentinel.SentinelGroup.Replica;
 import org.junit.jupiter.api.Test;
@@ -12,6 +13,8 @@ class SentinelEventsTest {
     private final List<String> published = new ArrayList<>();
     private final SentinelEvents events =
             new SentinelEvents((channel, message) -> published.add(channel + " " + message));
+
+    private long seconds;
 
     private static Replica up(String host) {
         return new Replica(new HostPort(host, 1), false, true, 100);
@@ -26,7 +29,9 @@ class SentinelEventsTest {
         if (!down) {
             events.announcePrimary("g", new HostPort(primary, 1));
         }
-        events.announceMembers(new SentinelGroup("g", 1, new HostPort(primary, 1), down, List.of(replicas), ""));
+        events.announceMembers(
+                new SentinelGroup("g", 1, new HostPort(primary, 1), down, List.of(replicas), ""),
+                TimeUnit.SECONDS.toNanos(seconds));
         return published;
     }
 
@@ -61,5 +66,16 @@ class SentinelEventsTest {
         change("a", true, up("b"));
 
         assertThat(change("a", false, up("b"))).containsExactly("-sdown master g a 1");
+    }
+
+    @Test
+    void replicaThatStaysDownIsAnnouncedAgainEvenIfItWasNeverSeenUp() {
+        change("a", false, down("b"), up("c"));
+        for (int round = 0; round < 2; round++) {
+            seconds += 29;
+            assertThat(change("a", false, down("b"), up("c"))).isEmpty();
+            seconds++;
+            assertThat(change("a", false, down("b"), up("c"))).containsExactly("+sdown slave b:1 b 1 @ g a 1");
+        }
     }
 }
