@@ -24,11 +24,15 @@ import io.netty.util.concurrent.ScheduledFuture;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
 import javax.net.ssl.SSLException;
@@ -84,6 +88,15 @@ public final class SentinelServer implements AutoCloseable {
      */
     private static final int MAX_OUTPUT_BYTES = 32 << 20;
 
+    /** About 10 KB, which a socket accepts at once. Larger writes to all clients would exceed {@link #MAX_OUTPUT_BYTES}. */
+    private static final int EVENTS_PER_WRITE = 100;
+
+    private static final int MAX_QUEUED_EVENTS = 100_000;
+
+    private record Event(String channel, String message) {}
+
+    private final BlockingQueue<Event> events = new LinkedBlockingQueue<>(MAX_QUEUED_EVENTS);
+    private final AtomicBoolean deliveryScheduled = new AtomicBoolean();
     private final HostPort bindAddress;
     private volatile SentinelCommandHandler.ServerInfo serverInfo;
     private final SentinelCommandHandler.GroupSource groups;
@@ -176,19 +189,36 @@ public final class SentinelServer implements AutoCloseable {
 
     /** Sends an event to all its subscribers. Any thread. */
     public void publish(String eventChannel, String message) {
-        // One task for all clients: the loss of a site has an event for each group.
-        try {
-            loops.execute(() -> {
-                for (Channel channel : clients) {
-                    Client client = channel.pipeline().get(Client.class);
-                    if (client != null) {
-                        client.deliver(channel, eventChannel, message);
-                    }
-                }
-            });
-        } catch (RejectedExecutionException e) {
-            LOG.debug("sentinel: {} is not published, because the listener is closed", eventChannel, e);
+        if (!events.offer(new Event(eventChannel, message))) {
+            LOG.warn("sentinel: {} {} is not published, because too many events are waiting", eventChannel, message);
         }
+        scheduleDelivery();
+    }
+
+    private void scheduleDelivery() {
+        if (events.isEmpty() || !deliveryScheduled.compareAndSet(false, true)) {
+            return;
+        }
+        try {
+            // Unlike a task that is executed, a scheduled one lets the thread serve queries first.
+            loops.schedule(this::deliverEvents, 0, TimeUnit.MILLISECONDS);
+        } catch (RejectedExecutionException e) {
+            LOG.debug("sentinel: events are not published, because the listener is closed", e);
+        }
+    }
+
+    /** The loss of a site has several events for each group, so each client gets many in one write. */
+    private void deliverEvents() {
+        deliveryScheduled.set(false);
+        List<Event> batch = new ArrayList<>();
+        events.drainTo(batch, EVENTS_PER_WRITE);
+        for (Channel channel : clients) {
+            Client client = channel.pipeline().get(Client.class);
+            if (client != null) {
+                client.deliver(channel, batch);
+            }
+        }
+        scheduleDelivery();
     }
 
     /** Closes all connections and frees the port; returns when that is done. */
@@ -316,8 +346,9 @@ public final class SentinelServer implements AutoCloseable {
             context.fireChannelWritabilityChanged();
         }
 
-        void deliver(Channel channel, String eventChannel, String message) {
-            List<RespReply> messages = handler.messagesFor(eventChannel, message);
+        void deliver(Channel channel, List<Event> batch) {
+            List<RespReply> messages = new ArrayList<>();
+            batch.forEach(event -> messages.addAll(handler.messagesFor(event.channel(), event.message())));
             if (messages.isEmpty()) {
                 return;
             }

@@ -158,6 +158,24 @@ class SentinelServerTest {
     }
 
     @Test
+    void burstOfEventsArrivesCompletelyAndInOrder() throws Exception {
+        try (Client client = new Client()) {
+            client.send("SUBSCRIBE +sdown\r\n");
+            for (String expected : List.of("*3", "$9", "subscribe", "$6", "+sdown", ":1")) {
+                assertThat(client.readLine()).isEqualTo(expected);
+            }
+            for (int i = 1_000; i < 1_750; i++) {
+                server.publish("+sdown", String.valueOf(i));
+            }
+            for (int i = 1_000; i < 1_750; i++) {
+                for (String expected : List.of("*3", "$7", "message", "$6", "+sdown", "$4", String.valueOf(i))) {
+                    assertThat(client.readLine()).isEqualTo(expected);
+                }
+            }
+        }
+    }
+
+    @Test
     void closesConnectionOnOversizedOrMalformedCommand() throws Exception {
         for (String invalidInput : List.of(
                 "*1000\r\n",
