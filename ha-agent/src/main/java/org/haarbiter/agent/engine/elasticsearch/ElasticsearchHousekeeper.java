@@ -213,8 +213,11 @@ final class ElasticsearchHousekeeper implements AutoCloseable {
                 LOG.warn("node {} publishes the address {}: {}", node.getKey(), published, e.getMessage());
             }
         });
+        List<Problem> found = new ArrayList<>();
         if (!elected) {
-            problems = List.of();
+            // Each node has its own file realm, and any may be elected after a restart.
+            checkAccount(found);
+            problems = List.copyOf(found);
             return;
         }
         if (shardsMissing) {
@@ -223,7 +226,6 @@ final class ElasticsearchHousekeeper implements AutoCloseable {
         if (diskFull) {
             fullestDisk = describeFullestDisk();
         }
-        List<Problem> found = new ArrayList<>();
         JsonNode nodeSettings =
                 request("GET", "/_nodes?timeout=1s&flat_settings=true&filter_path=nodes.*.name,nodes.*.settings", "");
         nodeSettings.path("nodes").properties().forEach(node -> {

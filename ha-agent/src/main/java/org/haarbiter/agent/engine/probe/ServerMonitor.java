@@ -187,7 +187,7 @@ public final class ServerMonitor<S> {
                         ProblemCode.AGENT_LOGIN_REJECTED,
                         Problem.withPeriod(
                                 "The server was restarted and is running, but rejects its agent: " + e.message()),
-                        "Correct the agent's account. Another restart does not help."));
+                        "Correct that cause. If it is the agent's account, another restart does not help."));
     }
 
     /** The last observation of a process that has exited, with what is known about logins now. */
@@ -196,7 +196,8 @@ public final class ServerMonitor<S> {
         List<Problem> problems = new ArrayList<>(dead.problems());
         problems.removeIf(problem -> problem.code() == ProblemCode.AGENT_LOGIN_REJECTED);
         if (loginProblem != null) {
-            problems.add(loginProblem);
+            // First, so that it survives truncation: the masters must not take this node for stopped.
+            problems.add(0, loginProblem);
         }
         return dead.withProblems(problems);
     }

@@ -37,12 +37,22 @@ public final class NodeReportAggregator {
             boolean elected,
             long acceptedTerm,
             @Nullable Problem loginRejection,
-            long arrivedNanos) {}
+            @Nullable Problem accountProblem,
+            long arrivedNanos) {
+
+        /** True if the node runs again, as a process that its agent can neither identify nor fence. */
+        boolean isUnsupervised() {
+            return state == ServerState.DEAD && loginRejection != null;
+        }
+    }
 
     private final TreeMap<String, NodeState> nodes = new TreeMap<>();
     private String clusterId = "";
     private String electedNode = "";
     private long term;
+
+    /** True if all nodes were down at once, so that they start fenced. After a rolling restart, the cluster is still writable. */
+    private boolean fullyStopped;
 
     /** The latest report for the whole cluster. */
     private @Nullable MemberReport lastClusterReport;
@@ -73,8 +83,13 @@ public final class NodeReportAggregator {
                         node.elected(),
                         report.acceptedTerm(),
                         report.loginRejection(),
+                        report.problems().stream()
+                                .filter(problem -> problem.code() == ProblemCode.ES_ACCOUNT_NOT_IN_FILE)
+                                .findFirst()
+                                .orElse(null),
                         arrivedNanos));
         boolean dead = report.state() == ServerState.DEAD;
+        fullyStopped &= dead;
         if (!dead && node.elected() && (node.term() >= term || !node.cluster().equals(clusterId))) {
             electedNode = node.name();
             term = node.term();
@@ -92,6 +107,7 @@ public final class NodeReportAggregator {
         if (dead) {
             List<String> exitDetails = new ArrayList<>();
             long minAcceptedTerm = Long.MAX_VALUE;
+            boolean anyRunning = false;
             for (String name : allNodes) {
                 NodeState nodeState = freshState(name, cutoffNanos);
                 if (nodeState == null || nodeState.state() != ServerState.DEAD) {
@@ -99,6 +115,11 @@ public final class NodeReportAggregator {
                 }
                 exitDetails.add("on node " + name + ", " + nodeState.detail());
                 minAcceptedTerm = Math.min(minAcceptedTerm, nodeState.acceptedTerm());
+                anyRunning |= nodeState.isUnsupervised();
+            }
+            fullyStopped |= !anyRunning || allNodes.size() == 1;
+            if (!fullyStopped) {
+                return null;
             }
             // A node that was never seen in the cluster gives no information about the others.
             return node.nodes().isEmpty() && knownNodes.isEmpty()
@@ -131,7 +152,9 @@ public final class NodeReportAggregator {
     public boolean isActive(long sinceNanos) {
         return nodes.values().stream()
                 .anyMatch(nodeState -> nodeState.arrivedNanos() >= sinceNanos
-                        && (nodeState.state() == ServerState.RUNNING || nodeState.state() == ServerState.REJECTING));
+                        && (nodeState.state() == ServerState.RUNNING
+                                || nodeState.state() == ServerState.REJECTING
+                                || (nodeState.isUnsupervised() && !fullyStopped)));
     }
 
     /**
@@ -205,6 +228,10 @@ public final class NodeReportAggregator {
                         ProblemCode.CLUSTER_NODE_UNHEALTHY,
                         Problem.withPeriod("Node " + name + " " + describe(nodeState)),
                         "Check the node's log, and restart it if it has exited or is hung."));
+            } else if (nodeState.accountProblem() != null) {
+                Problem problem = nodeState.accountProblem();
+                problems.add(Problem.warning(
+                        problem.code(), "On node " + name + ": " + problem.message(), problem.remedy()));
             }
         });
         return problems;
