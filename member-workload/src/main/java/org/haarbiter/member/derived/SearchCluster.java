@@ -340,7 +340,13 @@ public final class SearchCluster implements WatermarkStore {
      */
     public String generation() throws DerivedStoreException {
         long now = System.nanoTime();
-        String value = parseGeneration(request("GET", generationPath(index), ""));
+        JsonNode response = request("GET", generationPath(index), "");
+        if (response.size() > 1) {
+            // Each rollover would restart the backfill, which would duplicate the documents of the older indices.
+            throw new DerivedStoreException("the alias " + index + " has several indices in cluster " + nodes
+                    + ", but a member index cannot be rolled over");
+        }
+        String value = parseGeneration(response);
         lastGeneration = new Generation(value, now);
         return value;
     }

@@ -101,6 +101,7 @@ class SearchClusterTest {
                 List.of(new HostPort("127.0.0.1", node.getAddress().getPort()));
         try (SearchCluster cluster = new SearchCluster("orders", new MemberSettings.Cluster(nodes, null, null))) {
             cluster.put(List.of(new MemberDocument("same", 5, "{}"), new MemberDocument("updated", 5, "{}")));
+            assertThatThrownBy(cluster::generation).as("a backfill").hasMessageContaining("several indices");
         } finally {
             node.stop(0);
         }
