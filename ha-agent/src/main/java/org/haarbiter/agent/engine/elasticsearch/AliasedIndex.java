@@ -14,6 +14,7 @@ import org.jspecify.annotations.Nullable;
  * @param aliases the definitions of its aliases, by name
  * @param rolledOver true if a rollover in this cluster has ended the writes to it
  * @param managed true if ILM or ISM manages it
+ * @param ilmPolicy the name of its ILM policy; empty for none
  * @param completionSetting the setting that makes ILM or ISM continue without a rollover; null if it is set, or the index is not managed
  */
 record AliasedIndex(
@@ -23,6 +24,7 @@ record AliasedIndex(
         JsonNode aliases,
         boolean rolledOver,
         boolean managed,
+        String ilmPolicy,
         @Nullable String completionSetting) {
 
     /** The parts of the cluster state that {@link #of} reads. */
@@ -39,7 +41,8 @@ record AliasedIndex(
     /** Parses the index's entry in the cluster state. */
     static AliasedIndex of(String name, JsonNode metadata, JsonNode aliases) {
         JsonNode settings = metadata.path("settings");
-        String completion = !settings.at("/index/lifecycle/name").asText("").isEmpty()
+        String ilmPolicy = settings.at("/index/lifecycle/name").asText("");
+        String completion = !ilmPolicy.isEmpty()
                 ? ILM_COMPLETE
                 : settings.at("/index/plugins/index_state_management").has("rollover_alias") ? ISM_COMPLETE : null;
         boolean complete = completion == null
@@ -51,6 +54,7 @@ record AliasedIndex(
                 aliases,
                 !metadata.path("rollover_info").isEmpty(),
                 completion != null,
+                ilmPolicy,
                 complete ? null : completion);
     }
 
@@ -60,6 +64,11 @@ record AliasedIndex(
                 .filter(index -> index.aliases.has(alias))
                 .sorted(OLDEST_FIRST)
                 .toList();
+    }
+
+    /** True if it has a policy, which no longer waits for a rollover. */
+    boolean isRetired() {
+        return managed && (rolledOver || completionSetting == null);
     }
 
     boolean isOlderThan(AliasedIndex other) {

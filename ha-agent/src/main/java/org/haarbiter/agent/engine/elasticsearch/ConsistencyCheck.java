@@ -84,6 +84,7 @@ final class ConsistencyCheck {
     private final Supplier<String> storedMismatch;
     private final IndexComparison indexComparison;
     private final RolloverFollower rollovers;
+    private final LifecycleGate lifecycle;
     private final Lock rolloverLock;
 
     /** The confirmed index difference; empty for none, and null while the stored one still applies. */
@@ -113,6 +114,7 @@ final class ConsistencyCheck {
         this.storedMismatch = storedMismatch;
         this.indexComparison = new IndexComparison(settings, this.client, primary);
         this.rollovers = new RolloverFollower(settings, this.client, primary, indexComparison);
+        this.lifecycle = new LifecycleGate(settings, this.client, primary, indexComparison);
         this.rolloverLock = rolloverLock;
         this.progress = unverified("The comparison is starting.", "");
         this.thread = DaemonThreads.create("consistency-check", this::run);
@@ -186,6 +188,13 @@ final class ConsistencyCheck {
         }
         indexComparison.readLocal();
         String rolloverError = primaryFailure == null ? followRollovers() : "";
+        if (primaryFailure == null) {
+            try {
+                indexComparison.readExpired();
+            } catch (HttpClientException e) {
+                rolloverError = "reading the primary's lifecycle policy failed: " + e.getMessage();
+            }
+        }
         String difference = indexComparison.difference();
         publish(difference.isEmpty() || rolloverError.isEmpty() ? difference : difference + " (" + rolloverError + ")");
         if (primaryFailure != null) {
@@ -206,10 +215,12 @@ final class ConsistencyCheck {
                     primary,
                     SAMPLE_SIZE);
         }
+        String lifecycleError = stopped || lastRoundDiffered ? "" : lifecycle.completeOldIndices();
         List<String> tooLarge = indexComparison.tooLarge();
-        return tooLarge.isEmpty()
-                ? rolloverError
-                : "the mapping of index " + tooLarge.get(0) + " is too large to compare";
+        if (!tooLarge.isEmpty()) {
+            return "the mapping of index " + tooLarge.get(0) + " is too large to compare";
+        }
+        return rolloverError.isEmpty() ? lifecycleError : rolloverError;
     }
 
     /** Returns why a rollover could not be repeated here; empty if nothing failed. */
@@ -342,14 +353,18 @@ final class ConsistencyCheck {
         boolean matches = scope.rolledOver()
                 ? after - local
                         <= tolerance
-                                + after / ROLLOVER_TOLERANCE_FRACTION
-                                + (long) IN_FLIGHT_TOLERANCE
-                                        * scope.primaryIndices().size()
+                                + rolloverTolerance(
+                                        after, scope.primaryIndices().size())
                 : Math.abs(local - after) <= tolerance;
         return matches
                 ? ""
                 : (scope.rolledOver() ? "alias " : "index ") + scope.name() + " has " + local + " documents here and "
                         + after + " on the primary";
+    }
+
+    /** How many documents may be in another index than on the primary, because the clusters roll over at different moments. */
+    static long rolloverTolerance(long documents, int indices) {
+        return documents / ROLLOVER_TOLERANCE_FRACTION + (long) IN_FLIGHT_TOLERANCE * indices;
     }
 
     private String compareSample(Scope scope, HostPort sampledNode, String index) throws HttpClientException {
@@ -392,8 +407,20 @@ final class ConsistencyCheck {
     }
 
     private long count(HostPort node, String index) throws HttpClientException {
-        refresh(node, index);
-        return request(node, "GET", "/" + index + "/_count", "").path("count").asLong(-1);
+        return count(client, node, index);
+    }
+
+    /** The current number of documents. Fails if a shard does not answer, since its documents would not be counted. */
+    static long count(JsonHttpClient client, HostPort node, String index) throws HttpClientException {
+        client.request(node, "POST", "/" + index + "/_refresh", "", System.nanoTime() + REQUEST_TIMEOUT_NANOS);
+        JsonNode response =
+                client.request(node, "GET", "/" + index + "/_count", "", System.nanoTime() + REQUEST_TIMEOUT_NANOS);
+        JsonNode shards = response.path("_shards");
+        if (!response.has("count")
+                || shards.path("successful").asInt() < shards.path("total").asInt()) {
+            throw HttpClientException.rejected(503, "not every shard of " + index + " is available at " + node);
+        }
+        return response.path("count").asLong();
     }
 
     private void refresh(HostPort node, String index) throws HttpClientException {

@@ -48,8 +48,11 @@ final class IndexComparison {
     private final HostPort primary;
     private final TreeMap<String, Missing> missing = new TreeMap<>();
 
-    /** The indices whose documents must be compared again, each with the reason as a predicate of its name. */
-    private final TreeMap<String, String> unverified = new TreeMap<>();
+    /** The recreated indices, whose documents must be compared again. */
+    private final TreeSet<String> unverified = new TreeSet<>();
+
+    /** The indices that this cluster lacks, and that the primary was about to delete when it was last read. */
+    private Set<String> expired = Set.of();
 
     private final TreeSet<String> tooLarge = new TreeSet<>();
 
@@ -77,7 +80,7 @@ final class IndexComparison {
         }
         primaryIndices = current;
         for (Set<String> names :
-                List.of(missing.keySet(), lastLocal.keySet(), lastPrimary.keySet(), unverified.keySet(), tooLarge)) {
+                List.of(missing.keySet(), lastLocal.keySet(), lastPrimary.keySet(), unverified, tooLarge)) {
             names.retainAll(current.byName().keySet());
         }
         detectRecreated(current, lastPrimary);
@@ -149,10 +152,9 @@ final class IndexComparison {
                 return "index " + name + " does not map field " + field.getKey() + " as " + field.getValue();
             }
         }
-        Map.Entry<String, String> first = unverified.firstEntry();
-        return first == null
+        return unverified.isEmpty()
                 ? ""
-                : "index " + first.getKey() + " " + first.getValue() + ", and its documents do not match yet";
+                : "index " + unverified.first() + " was deleted and created again, and its documents do not match yet";
     }
 
     /** The primary's indices behind the alias, oldest first. */
@@ -174,21 +176,23 @@ final class IndexComparison {
                 .toList();
     }
 
-    /** True if this cluster's lifecycle management seems to have deleted the primary's index. Each cluster does that at another time. */
-    boolean hasExpiredHere(AliasedIndex index) {
-        return index.managed()
-                && !index.aliases().path(aliasOf(index)).path("is_write_index").asBoolean()
-                && localIndices(aliasOf(index)).stream()
-                        .findFirst()
-                        .filter(index::isOlderThan)
-                        .isPresent();
+    /** Finds the missing indices that the primary is about to delete too. Each cluster does that at a slightly different time. */
+    void readExpired() throws HttpClientException {
+        Set<String> found = new TreeSet<>();
+        for (Map.Entry<String, AliasedIndex> index : primaryIndices.byName().entrySet()) {
+            if (!localIndices.byName().containsKey(index.getKey())) {
+                if (!new IlmSchedule(client, primary).isExpiring(index.getValue())) {
+                    break;
+                }
+                found.add(index.getKey());
+            }
+        }
+        expired = found;
     }
 
-    private String aliasOf(AliasedIndex index) {
-        return settings.aliases().stream()
-                .filter(index.aliases()::has)
-                .findFirst()
-                .orElseThrow();
+    /** True if this cluster lacks the primary's index, and need not have it. */
+    boolean hasExpiredHere(AliasedIndex index) {
+        return expired.contains(IndexNames.original(index.name()));
     }
 
     /** True if this cluster has had the primary's index, which it lacks now. */
@@ -196,12 +200,7 @@ final class IndexComparison {
         return lastLocal.containsKey(IndexNames.original(index.name()));
     }
 
-    /** Makes the primary's index a difference until {@link #markVerified}. */
-    void requireMatchingDocuments(AliasedIndex index) {
-        unverified.put(IndexNames.original(index.name()), "was added without a rollover");
-    }
-
-    /** True if an index was created in a way that may have left it without its documents. It is a difference until {@link #markVerified}. */
+    /** True if an index was recreated, which may have left it without its documents. It is a difference until {@link #markVerified}. */
     boolean needsVerification() {
         return !unverified.isEmpty();
     }
@@ -229,7 +228,7 @@ final class IndexComparison {
                 if (before != null
                         && before.name().equals(index.name())
                         && !before.uuid().equals(index.uuid())) {
-                    unverified.put(name, "was deleted and created again");
+                    unverified.add(name);
                     missing.remove(name);
                 }
             }

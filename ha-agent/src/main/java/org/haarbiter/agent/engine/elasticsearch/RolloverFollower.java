@@ -12,8 +12,8 @@ import org.haarbiter.common.model.IndexNames;
 
 /**
  * Repeats the primary's rollovers on a backup cluster. Only an alias with a write index can be rolled over, and a backup's has none, so
- * that it rejects clients. The new index is therefore created directly, and lifecycle management is told that the previous one is complete,
- * as cross-cluster replication does. Not thread-safe.
+ * that it rejects clients. The new index is therefore created directly. Any other new index stays a difference: it may have been filled by
+ * a reindex, whose documents are not in the stream. Not thread-safe.
  */
 final class RolloverFollower {
     private static final long REQUEST_TIMEOUT_NANOS = 5_000_000_000L;
@@ -37,58 +37,49 @@ final class RolloverFollower {
         this.comparison = comparison;
     }
 
-    /** Makes the changes that the comparison's latest state of both clusters calls for, and updates that state. */
+    /** Creates the indices that the comparison's latest state of both clusters calls for, and updates that state. */
     void follow() throws HttpClientException {
         for (String alias : settings.aliases()) {
             List<AliasedIndex> series = comparison.primaryIndices(alias);
-            AliasedIndex writeIndex = series.stream()
-                    .filter(index ->
-                            index.aliases().path(alias).path("is_write_index").asBoolean(series.size() == 1))
-                    .findFirst()
-                    .orElse(null);
-            if (writeIndex != null && !comparison.localIndices(alias).isEmpty()) {
-                createNewIndices(alias, series, writeIndex);
-                completeOldIndices(comparison.localIndices(alias), writeIndex);
+            for (int i = 1; i < series.size(); i++) {
+                List<AliasedIndex> local = comparison.localIndices(alias);
+                AliasedIndex index = series.get(i);
+                // An empty replacement of a deleted index would hide the loss.
+                if (!local.isEmpty()
+                        && isRolledOverTwin(series.get(i - 1), local.get(local.size() - 1))
+                        && !comparison.wasDeletedHere(index)) {
+                    create(index, series.get(series.size() - 1), local.get(local.size() - 1));
+                    comparison.readLocal();
+                }
             }
         }
     }
 
-    private void createNewIndices(String alias, List<AliasedIndex> series, AliasedIndex writeIndex)
-            throws HttpClientException {
-        for (int i = 0; i <= series.indexOf(writeIndex); i++) {
-            AliasedIndex index = series.get(i);
-            List<AliasedIndex> local = comparison.localIndices(alias);
-            if (local.isEmpty() || !local.get(local.size() - 1).isOlderThan(index)) {
-                continue;
-            }
-            if (comparison.wasDeletedHere(index)) {
-                // An empty replacement would hide the loss.
-                return;
-            }
-            if (i == 0 || !series.get(i - 1).rolledOver()) {
-                // It may have been filled by a reindex, whose documents are not in the stream.
-                comparison.requireMatchingDocuments(index);
-            }
-            create(index, writeIndex, local.get(local.size() - 1));
-            comparison.readLocal();
-        }
+    /** True if the primary's index is the local one, and was rolled over. A shrink follows a rollover, and drops the record of it. */
+    private static boolean isRolledOverTwin(AliasedIndex index, AliasedIndex local) {
+        String name = IndexNames.original(index.name());
+        return name.equals(IndexNames.original(local.name())) && (index.rolledOver() || !name.equals(index.name()));
     }
 
     /**
      * Creates an empty copy of the primary's index.
      *
-     * @param writeIndex has the settings for a new index; lifecycle management may have changed an older one's
+     * @param newest the primary's newest index, which has the settings for a new index; lifecycle management may have changed an older one's
      * @param predecessor this cluster's newest index, whose number of replicas fits this cluster's size
      */
-    private void create(AliasedIndex index, AliasedIndex writeIndex, AliasedIndex predecessor)
-            throws HttpClientException {
+    private void create(AliasedIndex index, AliasedIndex newest, AliasedIndex predecessor) throws HttpClientException {
         String name = IndexNames.original(index.name());
         if (!ElasticsearchSettings.INDEX_NAME.matcher(name).matches()) {
             throw HttpClientException.rejected(400, "the name " + name + " has unsupported characters");
         }
+        JsonNode template = metadata(primary, newest, "settings");
+        if (template.path("index.lifecycle.parse_origination_date").asBoolean()) {
+            // The copy's name has no date math, so its successors would inherit its date, and expire too early.
+            throw HttpClientException.rejected(400, "index.lifecycle.parse_origination_date is not supported");
+        }
         ObjectNode body = JsonNodeFactory.instance.objectNode();
         ObjectNode copied = body.putObject("settings");
-        metadata(primary, writeIndex, "settings").properties().stream()
+        template.properties().stream()
                 .filter(setting -> !NOT_COPIED.matcher(setting.getKey()).matches())
                 .forEach(setting -> copied.set(setting.getKey(), setting.getValue()));
         metadata(settings.address(), predecessor, "settings").properties().stream()
@@ -107,21 +98,6 @@ final class RolloverFollower {
         }
         ElasticsearchOperations.updateClusterState(
                 settings, client, "PUT", "/" + name, body.toString(), "as on the primary", false, deadline());
-    }
-
-    /** Lets ILM or ISM continue with the indices to which neither cluster writes any more. */
-    private void completeOldIndices(List<AliasedIndex> local, AliasedIndex writeIndex) throws HttpClientException {
-        // A promotion makes the newest the write index.
-        for (AliasedIndex index : local.subList(0, Math.max(0, local.size() - 1))) {
-            if (index.completionSetting() != null && index.isOlderThan(writeIndex)) {
-                ElasticsearchOperations.put(
-                        settings,
-                        client,
-                        "/" + index.name() + "/_settings",
-                        "{\"" + index.completionSetting() + "\":true}",
-                        deadline());
-            }
-        }
     }
 
     private JsonNode metadata(HostPort node, AliasedIndex index, String part) throws HttpClientException {

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.io.IOException;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.List;
 import java.util.function.Predicate;
 import org.haarbiter.agent.engine.Engine;
@@ -216,33 +217,98 @@ class BackupClusterTest {
     }
 
     @Test
-    void writeIndexWithoutRolloverIsCreatedButMustMatch() throws EngineException {
-        followUntilVerified();
+    void reindexedWriteIndexIsNotCreated() throws EngineException {
+        manageFirstIndex();
         primary.aliases.put("app-writes-000002", "{\"is_write_index\":true}");
-        primary.documents.put("app-writes-000002", 900);
+        primary.documents.put("app-writes-000002", 5_000);
+        primary.documents.remove("app-writes-1");
 
-        awaitMismatch("index app-writes-000002 was added without a rollover");
-        assertThat(backup.changes)
-                .anyMatch(change -> change.matches("/app-writes-000002 .*\"is_write_index\":false.*"));
-
-        backup.documents.put("app-writes-1", 5_900);
-        await(observation -> observation.checks().blockers().isEmpty());
-
-        backup.documents.remove("app-writes-000002");
         awaitMismatch("index app-writes-000002 is missing");
-        assertThat(backup.documents).as("a deleted index is not replaced").doesNotContainKey("app-writes-000002");
+        assertThat(backup.documents).containsOnlyKeys("app-writes-1");
+
+        backup.documents.put("app-writes-000002", 10);
+        assertHeld();
     }
 
     @Test
-    void onlyIndexWithLifecyclePolicyMayExpireFirstOnBackup() throws EngineException {
+    void followsRolloverOfDrainedPrimaryButReplacesNoDeletedIndex() throws EngineException {
+        followUntilVerified();
+        rollOver(0);
+
+        backup.documents.remove("app-writes-000002");
+        awaitMismatch("index app-writes-000002 is missing");
+        assertThat(backup.documents).doesNotContainKey("app-writes-000002");
+    }
+
+    @Test
+    void oldIndexIsHeldUntilLaterDocumentsAreInLaterIndex() throws EngineException {
+        manageFirstIndex();
+        rollOver(0);
+        assertHeld();
+
+        primary.documents.put("app-writes-000002", 900);
+        backup.documents.put("app-writes-000002", 100);
+        assertHeld();
+
+        backup.documents.put("app-writes-000002", 890);
+        await(observation -> isCompleted());
+    }
+
+    @Test
+    void oldIndexIsHeldWhileItsPolicyIsShorterThanPrimarys() throws EngineException {
+        backup.retention = "29d";
+        manageFirstIndex();
+        rollOver(900);
+        backup.documents.put("app-writes-000002", 900);
+        Eventually.await("the policies were compared twice", TIMEOUT).until(() -> backup.policyReads.get() > 2);
+        assertThat(isCompleted()).isFalse();
+
+        backup.retention = "720h";
+        await(observation -> isCompleted());
+    }
+
+    @Test
+    void missingIndexIsExcusedOnlyWhilePrimaryIsAboutToDeleteIt() throws EngineException {
         primary.documents.put("app-writes-0", 3_000);
-        follow();
-        await(observation -> observation.problems().toString().contains("is missing [app-writes-0]"));
-
         primary.managed.add("app-writes-0");
+        primary.rolledOver.add("app-writes-0");
+        primary.age = Duration.ofDays(29);
+        follow();
+        awaitMismatch("index app-writes-0 is missing");
 
+        primary.age = Duration.ofDays(30).minusMinutes(10);
         await(observation ->
                 observation.priority() > 0 && observation.checks().blockers().isEmpty());
+
+        primary.age = Duration.ofDays(31);
+        awaitMismatch("index app-writes-0 is missing");
+    }
+
+    private void manageFirstIndex() throws EngineException {
+        primary.managed.add("app-writes-1");
+        backup.managed.add("app-writes-1");
+        followUntilVerified();
+    }
+
+    /** Rolls the primary over, leaving it without a write index, and waits for the backup's new index. */
+    private void rollOver(int documents) {
+        primary.rolledOver.add("app-writes-1");
+        primary.documents.put("app-writes-000002", documents);
+        await(observation -> backup.documents.containsKey("app-writes-000002"));
+        // The next round starts after the agent has seen its new index.
+        int reads = primary.aliasReads.get();
+        await(observation -> primary.aliasReads.get() > reads);
+    }
+
+    /** Waits for a complete check of the old index that starts after this call. */
+    private void assertHeld() {
+        primary.counted.clear();
+        await(observation -> isCompleted() || Collections.frequency(primary.counted, "app-writes-000002") >= 2);
+        assertThat(isCompleted()).isFalse();
+    }
+
+    private boolean isCompleted() {
+        return backup.changes.stream().anyMatch(change -> change.contains(AliasedIndex.ILM_COMPLETE));
     }
 
     private void followUntilVerified() throws EngineException {

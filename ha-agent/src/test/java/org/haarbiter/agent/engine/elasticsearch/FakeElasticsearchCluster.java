@@ -8,12 +8,14 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import org.haarbiter.common.model.HostPort;
@@ -35,6 +37,9 @@ final class FakeElasticsearchCluster implements AutoCloseable {
     /** The path and body of every mutating request, oldest first. */
     final List<String> changes = new CopyOnWriteArrayList<>();
 
+    /** The index or alias of every count request. */
+    final List<String> counted = new CopyOnWriteArrayList<>();
+
     /** The alias definition as JSON, by index. The default is a read-only alias without properties. */
     final Map<String, String> aliases = new ConcurrentSkipListMap<>();
 
@@ -44,9 +49,20 @@ final class FakeElasticsearchCluster implements AutoCloseable {
     /** The indices that have an ILM policy. */
     final Set<String> managed = new ConcurrentSkipListSet<>();
 
+    /** The indices that were rolled over in this cluster. */
+    final Set<String> rolledOver = new ConcurrentSkipListSet<>();
+
+    /** The policy's {@code min_age} for deletion. */
+    volatile String retention = "30d";
+
+    /** The time since the rollover of every index. */
+    volatile Duration age = Duration.ZERO;
+
     /** Runs before the response to each alias change. */
     volatile Runnable onAliasChange = () -> {};
 
+    final AtomicInteger policyReads = new AtomicInteger();
+    final AtomicInteger aliasReads = new AtomicInteger();
     volatile String indexUuid = "first";
     volatile String mismatch = "";
     volatile int activePrimaries = 2;
@@ -104,6 +120,7 @@ final class FakeElasticsearchCluster implements AutoCloseable {
                     + ",\"unassigned_primary_shards\":0}";
         }
         if (path.startsWith("/_alias/")) {
+            aliasReads.incrementAndGet();
             return jsonByIndex(
                     documents,
                     index -> "{\"aliases\":{\"" + ALIAS + "\":"
@@ -119,7 +136,17 @@ final class FakeElasticsearchCluster implements AutoCloseable {
                     durability,
                     index -> "{\"settings\":{\"index.translog.durability\":\"" + durability.get(index) + "\"}}");
         }
+        if (path.equals("/_ilm/policy/logs")) {
+            policyReads.incrementAndGet();
+            return "{\"logs\":{\"policy\":{\"phases\":{\"delete\":{\"min_age\":\"" + retention
+                    + "\",\"actions\":{\"delete\":{}}}}}}}";
+        }
+        if (path.endsWith("/_ilm/explain")) {
+            long since = System.currentTimeMillis() - age.toMillis();
+            return "{\"indices\":" + jsonByIndex(documents, index -> "{\"lifecycle_date_millis\":" + since + "}") + "}";
+        }
         if (path.endsWith("/_count")) {
+            counted.add(path.split("/", -1)[1]);
             int total = documents.values().stream().mapToInt(count -> count).sum();
             return "{\"count\":" + documents.getOrDefault(path.split("/", -1)[1], total) + "}";
         }
@@ -128,7 +155,9 @@ final class FakeElasticsearchCluster implements AutoCloseable {
 
     private String metadata(String index) {
         String properties = fields.getOrDefault(index, "{}");
-        return "{\"mapping_version\":" + properties.hashCode() + ",\"settings\":{\"index\":{\"uuid\":\"" + indexUuid
+        return "{\"mapping_version\":" + properties.hashCode()
+                + (rolledOver.contains(index) ? ",\"rollover_info\":{\"" + ALIAS + "\":{}}" : "")
+                + ",\"settings\":{\"index\":{\"uuid\":\"" + indexUuid
                 + (managed.contains(index) ? "\",\"lifecycle\":{\"name\":\"logs\"}" : "\"")
                 + "}},\"mappings\":{\"_doc\":{\"properties\":" + properties + "}}}";
     }

@@ -50,6 +50,8 @@ class ElasticsearchSecurityIT {
     private static TestCluster cluster;
     private static ElasticsearchCluster north;
     private static ElasticsearchCluster south;
+
+    @SuppressWarnings("NullAway.Init") // The first test starts it.
     private static WriteWorkload load;
 
     @BeforeAll
@@ -66,6 +68,9 @@ class ElasticsearchSecurityIT {
         assertThat(problems(awaitRecovered(), north))
                 .map(Problem::code)
                 .doesNotContain(ProblemCode.ES_ACCOUNT_NOT_IN_FILE, ProblemCode.MISSING_PRIVILEGES);
+    }
+
+    private static void startLoad() {
         load = SHARED.add(WriteWorkload.start(
                 cluster.dns().writeTarget(),
                 WriteWorkload.Config.of(1, WRITES)
@@ -83,7 +88,16 @@ class ElasticsearchSecurityIT {
 
         rollOver(north);
 
-        awaitFollowed(south, "app-writes-1", "app-writes-000002");
+        Polling.await("the backup has the new index", TIMEOUT)
+                .until(() ->
+                        node(south).request("GET", "/app-writes-000002", "").isSuccess());
+        assertThat(isComplete(south, "app-writes-1"))
+                .as("before the consumer has moved on")
+                .isFalse();
+        // Only now, because a backup that follows slowly under load rightly holds its old index.
+        startLoad();
+        awaitFollowed(south, "app-writes-000002");
+        Polling.await("the backup's ILM could continue", TIMEOUT).until(() -> isComplete(south, "app-writes-1"));
         JsonNode created = request(south, "GET", "/app-writes-000002", "").path("app-writes-000002");
         assertThat(created.at("/settings/index/gc_deletes").asText()).isEqualTo("1d");
         assertThat(created.at("/settings/index/lifecycle/name").asText()).isEqualTo("orders");
@@ -169,7 +183,7 @@ class ElasticsearchSecurityIT {
 
         ElasticsearchSecurity.writeAccount(node(north).configDir());
         awaitRecovered();
-        awaitFollowed(north, "app-writes-000002", "app-writes-000003");
+        awaitFollowed(north, "app-writes-000003");
         assertThat(node(north).request("PUT", "/" + ALIAS + "/_doc/stray", "{}").toString())
                 .contains("no write index");
     }
@@ -194,19 +208,22 @@ class ElasticsearchSecurityIT {
                  "mappings": {"properties": {"n": {"type": "long"}, "city": {"type": "keyword"}}}}""".formatted(LIFECYCLE));
     }
 
-    /** Waits until the backup's ILM could continue with the previous index, and the consumer writes to the new one. */
-    private static void awaitFollowed(ElasticsearchCluster backup, String previous, String index) {
+    /** Waits until the backup's consumer writes to the new index. */
+    private static void awaitFollowed(ElasticsearchCluster backup, String index) {
         Polling.await(backup.name() + " has followed the rollover to " + index, TIMEOUT)
                 .pollInterval(Duration.ofMillis(200))
-                .until(() -> request(backup, "GET", "/" + previous + "/_settings", "")
-                                .at("/" + previous + "/settings/index/lifecycle/indexing_complete")
-                                .asBoolean()
-                        && node(backup)
-                                        .request("GET", "/" + index + "/_count", "")
-                                        .body()
-                                        .path("count")
-                                        .asInt()
-                                > 0);
+                .until(() -> node(backup)
+                                .request("GET", "/" + index + "/_count", "")
+                                .body()
+                                .path("count")
+                                .asInt()
+                        > 0);
+    }
+
+    private static boolean isComplete(ElasticsearchCluster member, String index) throws IOException {
+        return request(member, "GET", "/" + index + "/_settings", "")
+                .at("/" + index + "/settings/index/lifecycle/indexing_complete")
+                .asBoolean();
     }
 
     private static void awaitWrites() {
