@@ -9,9 +9,9 @@ import java.util.Base64;
 import java.util.List;
 import java.util.Objects;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import javax.crypto.SecretKeyFactory;
 import javax.crypto.spec.PBEKeySpec;
-import org.haarbiter.testkit.cluster.Checkout;
 
 /**
  * Security for an {@link ElasticsearchNode}, over plain HTTP. The agents have the account and the role that the documentation prescribes.
@@ -35,7 +35,12 @@ public final class ElasticsearchSecurity {
     /** Writes the agents' account and role to a node's files. A running node reloads them within seconds. */
     public static void writeAccount(Path config) throws IOException {
         TestAccount agent = TestAccount.AGENT;
-        String role = Files.readString(Checkout.root().resolve("docs/how-to/elasticsearch.md"))
+        Path guide = Stream.iterate(Path.of("").toAbsolutePath(), Objects::nonNull, Path::getParent)
+                .map(directory -> directory.resolve("docs/how-to/elasticsearch.md"))
+                .filter(Files::exists)
+                .findFirst()
+                .orElseThrow();
+        String role = Files.readString(guide)
                 .lines()
                 .dropWhile(line -> !line.strip().equals(ROLE + ":"))
                 .takeWhile(line -> !line.isBlank())
