@@ -48,8 +48,8 @@ public final class SqlAccounts {
                         + SqlLiterals.quote(comment) + " READS SQL DATA " + EVENTS_SQL,
                 createUser(local, agent)));
         sql.addAll(List.of(dialect.grantSql(agent.user()).split("; ", -1)));
-        // For scheduled events, and for the variables and plugins that an adoption changes.
-        sql.add("GRANT EVENT, " + dialect.definerPrivilege(serverVersion)
+        // For scheduled events, for encrypted binary logs, and for the variables and plugins that an adoption changes.
+        sql.add("GRANT EVENT, REPLICATION SLAVE, " + dialect.definerPrivilege(serverVersion)
                 + (mysql ? ", PERSIST_RO_VARIABLES_ADMIN" : ", SUPER, BINLOG ADMIN") + " ON *.* TO " + local);
         sql.add(grantProcedure(local));
         if (mysql) {

@@ -19,11 +19,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.Supplier;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.ErrantTransactions;
 import org.haarbiter.agent.engine.disk.DurableFiles;
 import org.haarbiter.agent.engine.mysql.client.BinlogEncryption;
-import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.settings.Credentials;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -49,8 +49,10 @@ public final class ErrantTransactionExporter {
 
     private final ExternalTools tools;
     private final Selection selection;
-    private final HostPort server;
-    private final Credentials replicationAccount;
+    private final Supplier<Login> login;
+
+    /** How the program logs in to the server. */
+    record Login(Credentials account, List<String> options) {}
 
     /** The transactions to export, and how to recognize them in the program's output. */
     public interface Selection {
@@ -114,10 +116,8 @@ public final class ErrantTransactionExporter {
         }
     }
 
-    ErrantTransactionExporter(
-            ExternalTools tools, Selection selection, HostPort server, Credentials replicationAccount) {
-        this.server = server;
-        this.replicationAccount = replicationAccount;
+    ErrantTransactionExporter(ExternalTools tools, Selection selection, Supplier<Login> login) {
+        this.login = login;
         this.tools = tools;
         this.selection = selection;
     }
@@ -187,20 +187,17 @@ public final class ErrantTransactionExporter {
             ExternalTools.run(operation, command, output, deadlineNanos);
             return;
         }
+        Login reader = login.get();
         command.addAll(List.of(
-                "--read-from-remote-server",
-                "--protocol=TCP",
-                "--host=" + server.host(),
-                "--port=" + server.port(),
-                "--user=" + replicationAccount.user()));
-        command.addAll(tools.localLoginOptions());
+                "--read-from-remote-server", "--user=" + reader.account().user()));
+        command.addAll(reader.options());
         if (logs.size() > 1) {
             // Given several logs and a GTID to start at, mariadb-binlog reads only the first.
             command.add("--to-last-log");
         }
         command.add(String.valueOf(logs.get(0).getFileName()));
         ExternalTools.run(
-                operation, command, Map.of("MYSQL_PWD", replicationAccount.password()), output, deadlineNanos);
+                operation, command, Map.of("MYSQL_PWD", reader.account().password()), output, deadlineNanos);
     }
 
     /** True if one of the logs is encrypted, or cannot be opened by the agent. */

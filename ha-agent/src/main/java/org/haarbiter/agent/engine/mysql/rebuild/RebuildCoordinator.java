@@ -4,14 +4,21 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.regex.Pattern;
+import java.util.stream.IntStream;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.ErrantTransactions;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.disk.RebuildMarker;
 import org.haarbiter.agent.engine.mysql.client.CommandRunner;
 import org.haarbiter.agent.engine.mysql.client.LocalServer;
+import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
+import org.haarbiter.agent.engine.mysql.client.MysqlException;
+import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
+import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.replication.UnmanagedChannels;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
@@ -27,6 +34,9 @@ import org.slf4j.LoggerFactory;
  */
 public final class RebuildCoordinator {
     private static final Logger LOG = LoggerFactory.getLogger(RebuildCoordinator.class);
+
+    private static final long GRANTS_TIMEOUT_NANOS = 2_000_000_000;
+    private static final Pattern READS_LOGS = Pattern.compile("REPLICATION SLAVE(,| ON)|ALL PRIVILEGES ON \\*");
 
     private final LocalServer local;
     private final CommandRunner commands;
@@ -169,8 +179,35 @@ public final class RebuildCoordinator {
 
     /** An exporter of these transactions from the local server's logs. */
     public ErrantTransactionExporter exporter(ErrantTransactionExporter.Selection selection) {
-        return new ErrantTransactionExporter(
-                tools, selection, local.settings().address(), local.settings().replication());
+        return new ErrantTransactionExporter(tools, selection, this::exportLogin);
+    }
+
+    /** Prefers the agent's account. From the server's own host, an anonymous account often intercepts the replication account. */
+    private ErrantTransactionExporter.Login exportLogin() {
+        MysqlSettings settings = local.settings();
+        if (agentCanReadLogs()) {
+            return new ErrantTransactionExporter.Login(
+                    settings.agent(), List.of("--protocol=SOCKET", "--socket=" + settings.socket()));
+        }
+        LOG.info("reading the binary logs as the replication account, because the agent's lacks REPLICATION SLAVE");
+        List<String> options = new ArrayList<>(List.of(
+                "--protocol=TCP",
+                "--host=" + settings.address().host(),
+                "--port=" + settings.address().port()));
+        options.addAll(tools.localLoginOptions());
+        return new ErrantTransactionExporter.Login(settings.replication(), options);
+    }
+
+    private boolean agentCanReadLogs() {
+        long deadline = System.nanoTime() + GRANTS_TIMEOUT_NANOS;
+        try (MysqlConnection session = local.openSession(deadline)) {
+            QueryResult grants = session.run("SHOW GRANTS", deadline).get(0);
+            return IntStream.range(0, grants.size())
+                    .anyMatch(row -> READS_LOGS.matcher(grants.text(row, 0)).find());
+        } catch (MysqlException e) {
+            LOG.warn("cannot read the agent's privileges: {}", e.getMessage());
+            return false;
+        }
     }
 
     /** Exports everything that the server has logged since its binary log was reset; null if there is nothing. */

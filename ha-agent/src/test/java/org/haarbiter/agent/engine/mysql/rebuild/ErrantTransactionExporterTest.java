@@ -7,7 +7,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
-import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.position.MysqlGtidSet;
 import org.haarbiter.common.settings.Credentials;
 import org.junit.jupiter.api.Test;
@@ -29,8 +28,7 @@ class ErrantTransactionExporterTest {
         new ErrantTransactionExporter(
                         new ExternalTools(directory, SqlDialect.MYSQL),
                         new MysqlErrantTransactions(MysqlGtidSet.parse(GTID)),
-                        new HostPort("127.0.0.1", 3306),
-                        new Credentials("repl", "secret"))
+                        () -> new ErrantTransactionExporter.Login(new Credentials("repl", "secret"), List.of()))
                 .export(
                         "1",
                         List.of(Files.createFile(directory.resolve("binlog.000001"))),
