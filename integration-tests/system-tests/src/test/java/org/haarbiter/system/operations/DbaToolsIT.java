@@ -151,9 +151,11 @@ class DbaToolsIT {
                 "percona",
                 as("heartbeat", b));
         if (!mysql) {
-            awaitProblem(a, ProblemCode.ACCOUNT_BYPASSES_FENCE);
-            assertThat(HactlRunner.capture(cluster, "check").out())
-                    .containsIgnoringWhitespaces("of root from localhost");
+            Polling.await("the check names root's session", TIMEOUT)
+                    .pollInterval(Duration.ofSeconds(1))
+                    .untilAsserted(() -> assertThat(
+                                    HactlRunner.capture(cluster, "check").out())
+                            .containsIgnoringWhitespaces("of root from localhost"));
         }
         switchOver(b);
         awaitRecovered();

@@ -137,7 +137,7 @@ final class AccountChecks {
     private Problem fenceBypassProblem(String account, String privileges) {
         String remedy = "Run: REVOKE " + privileges + " ON *.* FROM " + account;
         // No account can write while super_read_only is on, but one with SUPER can turn it off.
-        return dialect == SqlDialect.MARIADB
+        return privileges.contains("READ_ONLY ADMIN")
                 ? Problem.warning(
                         ProblemCode.ACCOUNT_BYPASSES_FENCE, account + " can write on a fenced server.", remedy)
                 : Problem.info(ProblemCode.ACCOUNT_BYPASSES_FENCE, account + " can bypass a fence.", remedy);

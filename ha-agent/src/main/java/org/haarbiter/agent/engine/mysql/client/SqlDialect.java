@@ -106,11 +106,11 @@ public enum SqlDialect {
         };
     }
 
-    /** The privileges that let a client write to a fenced server. */
+    /** The privileges that let a client write to a fenced server, or connect to one in offline mode. */
     public List<String> fenceBypassPrivileges() {
         return switch (this) {
             case MYSQL -> List.of("SUPER", "CONNECTION_ADMIN");
-            case MARIADB -> List.of("READ_ONLY ADMIN");
+            case MARIADB -> List.of("READ_ONLY ADMIN", "SUPER", "CONNECTION ADMIN");
         };
     }
 
