@@ -126,6 +126,7 @@ final class SimServer extends SimProcess {
     /** The number of clients that commit at the same time. */
     int groupSize = 1;
 
+    /** When a commit last completed, or a fence ended. */
     private long committedAt;
 
     /** For MariaDB: the agent's durable record of the commits that succeeded without an ack. */
@@ -1287,7 +1288,7 @@ final class SimServer extends SimProcess {
         callback.complete(null);
     }
 
-    /** Commits what waits on a fenced MariaDB server that was selected with a position that includes it. No client is told. */
+    /** Commits what waits on a fenced MariaDB server, whose position includes it. No client is told. */
     void completeWaitingCommits() {
         if (group.kind == ReplicationProtocol.MARIADB && offline) {
             while (pendingCommits.size() > (committing ? 1 : 0)) {
@@ -1333,6 +1334,7 @@ final class SimServer extends SimProcess {
             source = null;
             caughtUp = true;
         }
+        committedAt = writable ? committedAt : eventQueue.now();
         writable = true;
         logLengthAtPromotion = log.size();
         group.world.invariants.onWritable(this, epoch);

@@ -164,6 +164,7 @@ final class SqlObserver implements AutoCloseable {
         List<Problem> problems = new ArrayList<>();
         String agentRejection = null;
         boolean statusFresh = false;
+        lagEstimator.setWritable(probe.writable());
         ReplicaStatus status;
         try {
             if (!attachedInstance.equals(server.instance())) {

@@ -45,7 +45,7 @@ public record ReceivedReport(
      * @param stateNanos when the current state and instance were first reported
      * @param receivedNanos when the current received position was first reported
      * @param appliedNanos when the current applied position was first reported
-     * @param acksShortfallNanos since when the server has had fewer sync replicas than required acks;
+     * @param acksShortfallNanos since when the server has had fewer sync replicas than required acks, without a fence to keep them out;
      *     {@link Long#MAX_VALUE} while it has enough
      * @param syncReplicasNanos since when the number of sync replicas and their connections are unchanged
      * @param requiredAcksNanos when the current number of required acks was first reported
@@ -200,7 +200,7 @@ public record ReceivedReport(
                         sameReceived ? previous.since().receivedNanos() : arrivedNanos,
                         sameApplied && sameInstance ? previous.since().appliedNanos() : arrivedNanos,
                         hasTooFewSyncReplicas(report)
-                                ? sameInstance
+                                ? sameInstance && previousReport.writable()
                                         ? Math.min(previous.since().acksShortfallNanos(), arrivedNanos)
                                         : arrivedNanos
                                 : Long.MAX_VALUE,
@@ -425,8 +425,11 @@ public record ReceivedReport(
         return !report.data().historyComplete() || report.data().unconfirmedStart();
     }
 
-    /** How long this primary has had too few sync replicas, or a commit has waited, in ns. */
+    /** How long this primary has had too few sync replicas, or a commit has waited, in ns; 0 while its report still shows a fence. */
     public long blockedNanos(long nowNanos) {
+        if (!report.writable()) {
+            return 0;
+        }
         long shortfallNanos = since.acksShortfallNanos() == Long.MAX_VALUE ? 0 : nowNanos - since.acksShortfallNanos();
         return Math.max(Nanos.ofMillis(Math.max(0, report.waitingMillis())), shortfallNanos);
     }

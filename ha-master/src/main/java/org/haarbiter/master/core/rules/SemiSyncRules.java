@@ -28,6 +28,7 @@ final class SemiSyncRules {
         if (primary == null
                 || required == 0
                 || !snapshot.isFresh(group.primary())
+                || !primary.report().writable()
                 || primary.report().writableEpoch() != group.epoch()
                 || primary.report().requiredAcks() != required) {
             return new Skip("commits are not known to wait for acks");

@@ -29,6 +29,14 @@ public final class LagEstimator {
     /** The time of the last contact with the source; null if there was none. */
     private volatile @Nullable Long lastSeenNanos;
 
+    private boolean writable;
+
+    /** Restarts the commits' wait when a fence ends, because that has kept the replicas out. Call it first for each probe. */
+    public void setWritable(boolean nowWritable) {
+        commitsWaiting &= writable || !nowWritable;
+        writable = nowWritable;
+    }
+
     /** Updates the state from a probe. A new source starts with no recorded contact. */
     public void update(ReplicaStatus replication, Position applied, long nowNanos) {
         probedNanos = nowNanos;

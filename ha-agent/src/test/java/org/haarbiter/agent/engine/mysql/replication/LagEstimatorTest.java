@@ -78,6 +78,18 @@ class LagEstimatorTest {
     }
 
     @Test
+    void waitingTimeRestartsWhenFenceEnds() {
+        probeAt(100, null, "", "0-1-1", 0, 1, 5);
+        probeAt(15_000, null, "", "0-1-1", 0, 1, 5);
+        estimator.setWritable(true);
+        assertThat(estimator.waitingMillis()).isZero();
+        probeAt(15_100, null, "", "0-1-1", 0, 1, 5);
+        estimator.setWritable(true);
+        probeAt(15_200, null, "", "0-1-1", 0, 1, 5);
+        assertThat(estimator.waitingMillis()).isEqualTo(100);
+    }
+
+    @Test
     void newSourceResetsLastSeen() {
         probeAt(100, SOURCE_A, "0-1-1", "0-1-1", 1);
         probeAt(200, SOURCE_A, "0-1-2", "0-1-2", 2);
