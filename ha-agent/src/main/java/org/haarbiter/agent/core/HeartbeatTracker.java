@@ -136,6 +136,11 @@ final class HeartbeatTracker {
         return acceptedNanos;
     }
 
+    /** True if the accepted goal responds to a heartbeat that was sent at or after this time. */
+    boolean isGoalFrom(long nanos) {
+        return sentNanos(respondedSequence) >= nanos;
+    }
+
     /** The term of the leader whose goal was accepted last. */
     long term() {
         return term;

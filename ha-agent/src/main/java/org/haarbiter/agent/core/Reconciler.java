@@ -438,7 +438,7 @@ final class Reconciler {
             case FENCED, SEALED ->
                 state.sealedEpoch() == goal.epoch()
                         ? donorStep(goal)
-                        : new Step.Seal(goal.epoch(), goal.role() == TargetRole.SEALED);
+                        : new Step.Seal(goal.epoch(), goal.role() == TargetRole.SEALED, keepsCommits(goal));
             case REBUILT -> rebuildStep(server, goal, (RoleGoal.Rebuild) goal.target(), nowNanos);
             case PRIMARY -> primaryStep(server, fullResponseNanos, goal, (RoleGoal.Primary) goal.target(), nowNanos);
             case DRAINED -> state.fencedEpoch() == goal.epoch() ? null : new Step.Drain(goal.epoch());
@@ -508,21 +508,39 @@ final class Reconciler {
     }
 
     /**
-     * True if the seal of a former primary must wait, because it would kill the server to remove its waiting commits. Until another member
-     * is selected, the failover may end with this one, and a restarted server could no longer prove by itself that it has every write. The
-     * wait is limited, because a blocked failover may need the final position.
+     * True if the seal of a former primary must wait, because it would kill the server to remove its waiting commits, or complete them.
+     * Until another member is selected, the failover may end with this one, and a restarted server could no longer prove by itself that it
+     * has every write. The wait ends if a leader shows that the failover is blocked, because that may need the final position.
      */
     private boolean awaitsSelection(Observation server, Goal goal, long nowNanos) {
-        if (server.waitingMillis() <= 0
-                || server.receiving()
-                || !goal.stamp().primary().isEmpty()) {
+        // A partial response repeats what the server showed before its fence.
+        boolean mayWait = server.waitingMillis() > 0
+                || (fencedPositionStale
+                        && server.source() == null
+                        && capabilities.protocol().gtidBased());
+        if (!mayWait || server.receiving()) {
             return false;
+        }
+        if (!goal.stamp().primary().isEmpty()) {
+            // The candidate becomes writable, or a new epoch begins.
+            return keepsCommits(goal);
         }
         if (selectionEpoch != goal.epoch()) {
             selectionEpoch = goal.epoch();
             selectionDeadlineNanos = nowNanos + SELECTION_WAIT_LEASES * AgentTimeouts.nanos(timeouts.leaseMillis());
         }
-        return nowNanos < selectionDeadlineNanos;
+        return !heartbeats.isGoalFrom(selectionDeadlineNanos);
+    }
+
+    /**
+     * True if the minimum position may include the server's waiting commits, and no writable primary is known to have that position. If a
+     * restart removed them, no member might be left that can be promoted.
+     */
+    private boolean keepsCommits(Goal goal) {
+        return capabilities.protocol().positionHasWaitingCommits()
+                && (goal.target() instanceof RoleGoal.Fenced fenced
+                        ? fenced.truncateTo() == null
+                        : goal.role() == TargetRole.SEALED);
     }
 
     private @Nullable Step donorStep(Goal goal) {

@@ -61,11 +61,12 @@ public sealed interface Step {
      * See {@link org.haarbiter.agent.engine.Engine#seal}.
      *
      * @param resumesStream true if the member need not stay fenced, so that {@link org.haarbiter.agent.engine.Engine#resumeStream} follows
+     * @param keepsCommits true if {@link org.haarbiter.agent.engine.Engine#completeWaitingCommits} comes first
      */
-    record Seal(long epoch, boolean resumesStream) implements Step {
+    record Seal(long epoch, boolean resumesStream, boolean keepsCommits) implements Step {
         /** A seal that leaves a fence in place. */
         public Seal(long epoch) {
-            this(epoch, false);
+            this(epoch, false, false);
         }
 
         @Override

@@ -654,6 +654,9 @@ public final class AgentLoop implements AutoCloseable {
             }
             case KILL -> engine.kill();
             case SEAL -> {
+                if (((Step.Seal) step).keepsCommits()) {
+                    engine.completeWaitingCommits(timeout);
+                }
                 Observation sealed = engine.seal(timeout);
                 if (((Step.Seal) step).resumesStream()) {
                     engine.resumeStream(timeout);

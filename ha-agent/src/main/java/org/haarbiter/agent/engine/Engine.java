@@ -123,6 +123,12 @@ public interface Engine extends AutoCloseable {
     Observation seal(Duration timeout) throws EngineException;
 
     /**
+     * Commits what waits for an ack on a fenced server, so that a {@link #seal} removes nothing. No client is told. Does nothing unless the
+     * {@linkplain org.haarbiter.common.model.position.ReplicationProtocol#positionHasWaitingCommits position includes} such commits.
+     */
+    default void completeWaitingCommits(Duration timeout) throws EngineException {}
+
+    /**
      * Lets other members replicate from this sealed server, until it is next sealed, promoted or repointed. It stays
      * read-only and keeps its position. Does nothing for a server that accepts replicas anyway.
      */

@@ -553,6 +553,11 @@ final class AgentScenario {
                     + (follow.request().sendsAcks() ? ", sends acks" : "")
                     + (follow.request().reconnect() ? ", reconnects" : "");
         }
+        if (step instanceof Step.Seal seal
+                && seal.keepsCommits()
+                && server.current().waitingMillis() > 0) {
+            return text + ", completes the waiting commits";
+        }
         if (step instanceof Step.Rebuild rebuild) {
             return text + " from " + rebuild.donor().host();
         }

@@ -128,7 +128,8 @@ public sealed interface RoleGoal {
     }
 
     /**
-     * See {@link TargetRole#FENCED}. The start of a crashed MySQL primary waits for one of the two components.
+     * See {@link TargetRole#FENCED}. The start of a crashed MySQL primary waits for one of the two components. A MariaDB server
+     * is killed for its waiting commits only with {@code truncateTo}.
      *
      * @param truncateTo the writable primary's position, to which the member truncates its binary log; null if it must not yet
      * @param keepsLog true if the member must not truncate its binary log at all

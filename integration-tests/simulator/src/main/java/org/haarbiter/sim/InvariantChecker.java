@@ -15,6 +15,7 @@ import org.haarbiter.common.model.DataLoss;
 import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.Proof;
+import org.haarbiter.common.model.RoleGoal;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.state.ClusterState;
@@ -236,12 +237,19 @@ final class InvariantChecker {
     }
 
     /**
-     * Checks the kill of a server whose commits wait: another member is selected, or the failover has been blocked for a lease.
+     * Checks the kill of a server whose commits wait: another member is selected, or the failover has been blocked for a lease. If the
+     * minimum position may include those commits, a successor must be writable.
      *
      * @param goal the goal when the step began that kills it
      * @param epochNanos how long its agent had known that goal's epoch by then
      */
     void checkRestartNeeded(SimServer server, @Nullable Goal goal, long epochNanos) {
+        if (goal != null
+                && server.group.kind.positionHasWaitingCommits()
+                && goal.target() instanceof RoleGoal.Fenced fenced
+                && fenced.truncateTo() == null) {
+            throw violation(NEEDLESS_RESTART, server.name + " is killed without a writable successor");
+        }
         if (goal != null
                 && goal.stamp().primary().isEmpty()
                 && epochNanos < SimAgent.TIMEOUTS.leaseMillis() * 1_000_000L) {

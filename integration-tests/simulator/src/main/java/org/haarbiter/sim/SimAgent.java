@@ -666,8 +666,13 @@ final class SimAgent extends SimAgentProcess {
             running.finish(null);
         } else if (step instanceof Step.Drain) {
             running.sendStatement(() -> server.drain(running::isActive, deadline, running::finish));
-        } else if (step instanceof Step.Seal) {
-            running.sendStatement(() -> makeReadOnly(running, () -> server.seal(running::finish)));
+        } else if (step instanceof Step.Seal seal) {
+            running.sendStatement(() -> {
+                if (seal.keepsCommits()) {
+                    server.completeWaitingCommits();
+                }
+                makeReadOnly(running, () -> server.seal(running::finish));
+            });
         } else if (step instanceof Step.Promote promote) {
             if (!promote.request().targetPosition().isEmpty()) {
                 running.sendStatement(server::completeWaitingCommits);

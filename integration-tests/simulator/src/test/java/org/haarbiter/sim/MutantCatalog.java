@@ -198,8 +198,15 @@ final class MutantCatalog {
                     "a primary is killed for its waiting commits before another member is selected",
                     InvariantChecker.NEEDLESS_RESTART,
                     agent("Reconciler"),
-                    "return nowNanos < selectionDeadlineNanos;",
+                    "return !heartbeats.isGoalFrom(selectionDeadlineNanos);",
                     "return false;"),
+            mutant(
+                    SeedRange.UNATTENDED,
+                    "a MariaDB primary is killed for its waiting commits before its successor is writable",
+                    InvariantChecker.NEEDLESS_RESTART,
+                    agent("Reconciler"),
+                    "? fenced.truncateTo() == null",
+                    "? goal.stamp().primary().isEmpty()"),
             mutant(
                     SeedRange.UNATTENDED,
                     "an unreachable primary is never replaced",
@@ -620,7 +627,7 @@ final class MutantCatalog {
             mutant(
                     "a fenced member is never sealed",
                     agent("Reconciler"),
-                    "case FENCED, SEALED -> state.sealedEpoch() == goal.epoch() ? donorStep(goal) : new Step.Seal(goal.epoch(), goal.role() == TargetRole.SEALED);",
+                    "case FENCED, SEALED -> state.sealedEpoch() == goal.epoch() ? donorStep(goal) : new Step.Seal(goal.epoch(), goal.role() == TargetRole.SEALED, keepsCommits(goal));",
                     "case SEALED -> state.sealedEpoch() == goal.epoch() ? donorStep(goal) : new Step.Seal(goal.epoch());\n"
                             + "            case FENCED -> null;",
                     12_000),

@@ -44,6 +44,7 @@ import org.haarbiter.agent.engine.mysql.replication.MariadbDelay;
 import org.haarbiter.agent.engine.mysql.replication.ProbeResult;
 import org.haarbiter.agent.engine.mysql.replication.ReplicaStatus;
 import org.haarbiter.agent.engine.mysql.truncation.MariadbBinlogTail;
+import org.haarbiter.agent.engine.mysql.truncation.MariadbPendingStatements;
 import org.haarbiter.agent.engine.mysql.workarounds.CancelledCommitTracker;
 import org.haarbiter.agent.engine.mysql.workarounds.LocalGtidSkipper;
 import org.haarbiter.agent.engine.mysql.workarounds.MariadbRelayLogRecovery;
@@ -82,6 +83,7 @@ public final class MariadbEngine extends SqlEngine {
     private static final long INITIAL_RESET_PAUSE_NANOS = 2_000_000;
 
     private static final long POST_KILL_PAUSE_NANOS = 50_000_000;
+    private static final long SESSION_END_NANOS = 2_000_000_000;
     private static final long WAIT_STEP_MILLIS = 200;
     private static final long UNLIMITED_TIMEOUT_MILLIS = 3_600_000;
     private static final String MAX_ACK_TIMEOUT = "4294967295";
@@ -514,6 +516,10 @@ public final class MariadbEngine extends SqlEngine {
         if (server.killProblem() != null) {
             return "the agent cannot kill the server";
         }
+        Set<String> sessions = awaitUnpreparedSessions(deadline);
+        if (!sessions.isEmpty()) {
+            return "crash recovery might not undo the statements of the sessions " + sessions;
+        }
         // Recovery also removes a commit that is missing from the redo log, if innodb_flush_log_at_trx_commit is not 3.
         List<QueryResult> results = commands.run(
                 "locating the unacknowledged commits",
@@ -528,6 +534,29 @@ public final class MariadbEngine extends SqlEngine {
                     : "crash recovery cannot undo DDL, XA or a write to a non-transactional table";
         } catch (IOException e) {
             return "the binary log cannot be read (" + e + ")";
+        }
+    }
+
+    /** Gives the disconnected sessions time to end, and returns the {@linkplain MariadbPendingStatements#unprepared rest}. */
+    private Set<String> awaitUnpreparedSessions(long deadline) throws EngineException {
+        String operation = "listing the pending statements";
+        String sql = MariadbPendingStatements.sql(settings());
+        long waitDeadline = System.nanoTime() + Math.min(SESSION_END_NANOS, (deadline - System.nanoTime()) / 2);
+        Set<String> sessions = MariadbPendingStatements.unprepared(commands.run(operation, sql, deadline));
+        while (!sessions.isEmpty() && System.nanoTime() - waitDeadline < 0) {
+            LockSupport.parkNanos(POST_KILL_PAUSE_NANOS);
+            // Later sessions are logins that offline mode is rejecting.
+            sessions.retainAll(MariadbPendingStatements.unprepared(commands.run(operation, sql, deadline)));
+        }
+        return sessions;
+    }
+
+    @Override
+    public void completeWaitingCommits(Duration timeout) throws EngineException {
+        long deadline = System.nanoTime() + timeout.toNanos();
+        if (offlineStatus(deadline) != null) {
+            LOG.warn("completing any unacknowledged commits, because the failover may need this server's position");
+            completeWaitingCommits(deadline);
         }
     }
 

@@ -82,6 +82,14 @@ public enum ReplicationProtocol {
         return keepsRelayLog;
     }
 
+    /** Whether a primary's position includes the commits that wait for an ack. The minimum position may then include them too. */
+    public boolean positionHasWaitingCommits() {
+        return switch (this) {
+            case MARIADB -> true;
+            case MYSQL, REDIS, STREAM, REDIS_CLUSTER, LEASED_REDIS_CLUSTER -> false;
+        };
+    }
+
     /**
      * Whether a replica fetches the transactions that it once wrote itself and has lost, as after a restore. MySQL skips
      * everything with its own server ID. So does MariaDB, unless it sends acks (seen in 10.11), and its position then

@@ -66,6 +66,11 @@ public final class GoalPlanner {
                 && goal.role() == TargetRole.FENCED
                 && lastReport.report().state() == ServerState.DEAD) {
             goal = withTruncation(goal, state, group, lastReport.report().member(), reports);
+        } else if (group != null
+                && goal.role() == TargetRole.FENCED
+                && group.protocol().positionHasWaitingCommits()
+                && lastReport.report().waitingMillis() > 0) {
+            goal = withWritablePosition(goal, group, reports);
         }
         return group == null
                 ? goal
@@ -691,6 +696,11 @@ public final class GoalPlanner {
                 || state.site(group.member(memberName).site()).pause() != null) {
             return goal.withTarget(new RoleGoal.Fenced(null, true));
         }
+        return withWritablePosition(goal, group, reports);
+    }
+
+    /** Lets a fenced member remove its unacknowledged commits, once the primary is writable. */
+    private static Goal withWritablePosition(Goal goal, Group group, Map<String, ReceivedReport> reports) {
         // Until the candidate is writable, it may still receive transactions, and the old primary may be selected
         // again.
         ReceivedReport primary = reports.get(group.primary());

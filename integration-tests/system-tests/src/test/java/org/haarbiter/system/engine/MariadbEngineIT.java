@@ -227,8 +227,7 @@ class MariadbEngineIT extends SqlContract {
         }
     }
 
-    /** Runs a statement in the background, and returns once this many sessions are in their commits. */
-    private void startBlocked(EngineNode<SqlServer> primary, String sql, int commits) {
+    private void startInBackground(EngineNode<SqlServer> primary, String sql) {
         ExecutorService client = Executors.newSingleThreadExecutor();
         resources.add(client::shutdownNow);
         client.execute(() -> {
@@ -239,6 +238,11 @@ class MariadbEngineIT extends SqlContract {
                 System.out.println(sql + ": " + e.getMessage());
             }
         });
+    }
+
+    /** Runs a statement in the background, and returns once this many sessions are in their commits. */
+    private void startBlocked(EngineNode<SqlServer> primary, String sql, int commits) {
+        startInBackground(primary, sql);
         Polling.await(commits + " commits wait", EngineNode.TIMEOUT)
                 .until(() -> query(
                                 primary,
@@ -315,6 +319,46 @@ class MariadbEngineIT extends SqlContract {
         assertThat(sealed.writable()).isFalse();
         assertThat(sealed.ackStatus().cancelledUpTo()).isEmpty();
         assertThat(rows(primary)).containsExactly(1L);
+        assertThat(succeeded).isEmpty();
+    }
+
+    /** Behind two waiting groups a statement has taken effect, but is not logged. A kill would leave its change without a GTID. */
+    @ParameterizedTest
+    @CsvSource({"InnoDB,TRUNCATE app.other", "MyISAM,DELETE FROM app.other WHERE id=1"})
+    void sealDoesNotKillServerWithUnloggedChange(String storageEngine, String statement) throws Exception {
+        EngineNode<SqlServer> primary = startPrimaryWithoutReplica();
+        String instance = primary.probe().instance();
+        primary.server.executeAsRoot(
+                "SET sql_log_bin=0",
+                "CREATE TABLE app.other (id INT PRIMARY KEY) ENGINE=" + storageEngine + " SELECT 1 AS id");
+        startWaitingCommits(primary);
+        startInBackground(primary, statement);
+        Polling.await("the statement is blocked", EngineNode.TIMEOUT)
+                .until(() -> query(
+                                primary,
+                                "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE TIME>0 AND INFO='"
+                                        + statement + "'")
+                        .equals("1"));
+        fence(primary);
+
+        primary.engine.seal(EngineNode.TIMEOUT);
+
+        Observation sealed = primary.probe();
+        assertThat(sealed.instance()).isEqualTo(instance);
+        assertThat(sealed.applied()).endsWith("-4");
+        assertThat(succeeded).isEmpty();
+    }
+
+    @Test
+    void completedCommitsSurviveTheSeal() throws Exception {
+        EngineNode<SqlServer> primary = startFencedWithWaitingCommits();
+
+        primary.engine.completeWaitingCommits(EngineNode.TIMEOUT);
+        primary.engine.seal(EngineNode.TIMEOUT);
+
+        assertThat(primary.probe().writable()).isFalse();
+        assertThat(primary.probe().ackStatus().cancelledUpTo()).isEmpty();
+        assertThat(rows(primary)).hasSize(3);
         assertThat(succeeded).isEmpty();
     }
 

@@ -44,6 +44,10 @@ public final class MariadbBinlogTail {
                 withoutXid += type == GTID ? 1 : type == BinlogReader.XID ? -1 : 0;
             }
         }
+        // A group that has filled its log waits after the rotation, so its commits precede the offset.
+        if (length == 0) {
+            return false;
+        }
         return BinlogEncryption.isEncrypted(log) ? length <= MAX_XID_BYTES : withoutXid == 0;
     }
 }

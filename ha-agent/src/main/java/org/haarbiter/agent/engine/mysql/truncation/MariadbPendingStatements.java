@@ -1,0 +1,55 @@
+package org.haarbiter.agent.engine.mysql.truncation;
+
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
+import org.haarbiter.agent.engine.mysql.client.QueryResult;
+import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
+
+/**
+ * Finds the statements on a fenced MariaDB server that crash recovery might not undo. The binary log does not show them all: behind two
+ * groups of waiting commits, a statement does its work and then blocks before it is logged. After a kill, a TRUNCATE or a MyISAM write
+ * would remain without a GTID, and the member would rejoin with different data.
+ */
+public final class MariadbPendingStatements {
+    /** The first lines of a prepared transaction in InnoDB's status, up to its session. */
+    private static final Pattern PREPARED = Pattern.compile(
+            "^---TRANSACTION \\w+, ACTIVE \\(PREPARED\\).*\\n(?:[^-\\n].*\\n){0,3}?MariaDB thread id (\\d+),",
+            Pattern.MULTILINE);
+
+    private MariadbPendingStatements() {}
+
+    /** Queries the sessions that may be changing data, and InnoDB's transactions. SHOW and the arbiter's own queries also block on the log. */
+    public static String sql(MysqlSettings settings) {
+        return "SELECT ID, COALESCE(INFO LIKE 'XA %', 0) FROM information_schema.PROCESSLIST WHERE USER NOT IN ("
+                + SqlLiterals.quote(settings.agent().user()) + ","
+                + SqlLiterals.quote(settings.replication().user())
+                + ",'event_scheduler','unauthenticated user') AND COALESCE(INFO NOT LIKE 'SHOW %', STATE='Commit' OR"
+                + " (USER<>'system user' AND COMMAND NOT IN ('Sleep','Daemon','Binlog Dump')));SHOW ENGINE INNODB STATUS";
+    }
+
+    /**
+     * The IDs of the sessions that are doing anything but commit a prepared InnoDB transaction.
+     *
+     * @param results the results of {@link #sql}
+     */
+    public static Set<String> unprepared(List<QueryResult> results) {
+        Set<String> prepared = new TreeSet<>();
+        Matcher transactions = PREPARED.matcher(results.get(1).text(0, "Status"));
+        while (transactions.find()) {
+            prepared.add(transactions.group(1));
+        }
+        Set<String> others = new TreeSet<>();
+        QueryResult sessions = results.get(0);
+        for (int i = 0; i < sessions.size(); i++) {
+            // Recovery keeps a prepared XA transaction.
+            if (!prepared.contains(sessions.text(i, 0)) || sessions.text(i, 1).equals("1")) {
+                others.add(sessions.text(i, 0));
+            }
+        }
+        return others;
+    }
+}
