@@ -950,8 +950,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         EngineNode<SqlServer> newPrimary = nodes.get(1);
         AtomicReference<SqlServer> cachedServer = new AtomicReference<>(oldPrimary.server);
         try (HikariDataSource pool = new HikariDataSource();
-                PyMysqlClient python = new PyMysqlClient();
-                Connection administrator = oldPrimary.server.connectAsRoot()) {
+                PyMysqlClient python = new PyMysqlClient()) {
             pool.setDataSource(new MysqlDataSource() {
                 @Override
                 public Connection getConnection() throws SQLException {
@@ -969,7 +968,11 @@ abstract class SqlContract extends EngineContract<SqlServer> {
             newPrimary.engine.promote(
                     new PromoteRequest(2, oldPrimary.probe().received(), 0), () -> true, EngineNode.TIMEOUT);
             follow(oldPrimary, newPrimary);
-            assertThat(oldPrimary.engine.disconnectClients(EngineNode.TIMEOUT)).isPositive();
+            // After the drain, which on MariaDB ends root's sessions if one is in use.
+            try (Connection administrator = oldPrimary.server.connectAsRoot()) {
+                assertThat(oldPrimary.engine.disconnectClients(EngineNode.TIMEOUT)).isPositive();
+                assertThat(administrator.isValid(0)).isTrue();
+            }
             oldPrimary.await(
                     "the pool's reconnect to the cached address", obs -> writeThrough(pool, 2) == READ_ONLY_ERROR);
             assertThat(python.write(Objects.requireNonNull(cachedServer.get()).address(), 4))
@@ -996,7 +999,6 @@ abstract class SqlContract extends EngineContract<SqlServer> {
                     .isZero();
             awaitRow(oldPrimary, 2);
             awaitRow(oldPrimary, 4);
-            assertThat(administrator.isValid(0)).isTrue();
         }
     }
 
