@@ -22,6 +22,7 @@ import org.haarbiter.common.api.StatusView;
 import org.haarbiter.common.api.SwitchView;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.testkit.Checkout;
 import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.DataClient;
 import org.haarbiter.testkit.DatabaseServer;
@@ -30,7 +31,6 @@ import org.haarbiter.testkit.ReplicatedGroup;
 import org.haarbiter.testkit.SentinelProcess;
 import org.haarbiter.testkit.WriteWorkload;
 import org.haarbiter.testkit.cluster.ArbiterApi;
-import org.haarbiter.testkit.cluster.Checkout;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
 

@@ -9,7 +9,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
-import org.haarbiter.testkit.cluster.Checkout;
+import org.haarbiter.testkit.Checkout;
 import org.haarbiter.testkit.cluster.FaultScenarios;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;

@@ -7,8 +7,8 @@ import java.sql.SQLException;
 import java.util.Set;
 import java.util.TreeSet;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.testkit.Checkout;
 import org.haarbiter.testkit.PostgresServer;
-import org.haarbiter.testkit.cluster.Checkout;
 import org.haarbiter.testkit.cluster.WorkDirectories;
 
 /** A legacy member database on PostgreSQL, prepared and configured with the shipped samples. Not thread-safe. */

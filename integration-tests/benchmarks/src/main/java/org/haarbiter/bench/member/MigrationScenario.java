@@ -26,11 +26,11 @@ import org.haarbiter.member.migration.core.MigrationPhase;
 import org.haarbiter.member.migration.core.ScanProgress;
 import org.haarbiter.member.settings.MemberSettings;
 import org.haarbiter.member.store.ShardStore;
+import org.haarbiter.testkit.Checkout;
 import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.Host;
 import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.SqlServer;
-import org.haarbiter.testkit.cluster.Checkout;
 import org.haarbiter.testkit.cluster.CommandOutput;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
 

@@ -3,7 +3,7 @@ package org.haarbiter.bench.peers;
 import java.io.IOException;
 import java.sql.SQLException;
 import java.util.List;
-import org.haarbiter.testkit.cluster.Checkout;
+import org.haarbiter.testkit.Checkout;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec.Engine;
 

@@ -970,7 +970,8 @@ abstract class SqlContract extends EngineContract<SqlServer> {
             follow(oldPrimary, newPrimary);
             // After the drain, which on MariaDB ends root's sessions if one is in use.
             try (Connection administrator = oldPrimary.server.connectAsRoot()) {
-                assertThat(oldPrimary.engine.disconnectClients(EngineNode.TIMEOUT)).isPositive();
+                assertThat(oldPrimary.engine.disconnectClients(EngineNode.TIMEOUT))
+                        .isPositive();
                 assertThat(administrator.isValid(0)).isTrue();
             }
             oldPrimary.await(

@@ -9,11 +9,11 @@ import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.testkit.Checkout;
 import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.DatabaseServer;
 import org.haarbiter.testkit.Host;
 import org.haarbiter.testkit.ServerBinaries;
-import org.haarbiter.testkit.cluster.Checkout;
 import org.haarbiter.testkit.cluster.TestCluster;
 
 /** Starts name servers in front of a test cluster, configured with the code blocks of the how-to guides. */

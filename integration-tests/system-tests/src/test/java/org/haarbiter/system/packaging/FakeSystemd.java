@@ -15,8 +15,8 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongConsumer;
 import org.haarbiter.common.systemd.NotifyListener;
+import org.haarbiter.testkit.Checkout;
 import org.haarbiter.testkit.Polling;
-import org.haarbiter.testkit.cluster.Checkout;
 import org.jspecify.annotations.Nullable;
 
 /**

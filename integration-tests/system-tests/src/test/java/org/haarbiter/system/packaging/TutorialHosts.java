@@ -18,8 +18,8 @@ import java.util.concurrent.Future;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.haarbiter.system.MysqlVersions;
+import org.haarbiter.testkit.Checkout;
 import org.haarbiter.testkit.Polling;
-import org.haarbiter.testkit.cluster.Checkout;
 import org.haarbiter.testkit.cluster.CommandOutput;
 
 /**

@@ -7,7 +7,7 @@ import java.util.List;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.haarbiter.system.RootPrivileges;
-import org.haarbiter.testkit.cluster.Checkout;
+import org.haarbiter.testkit.Checkout;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.CleanupMode;

@@ -1,7 +1,7 @@
 package org.haarbiter.system.scripts;
 
 import java.util.List;
-import org.haarbiter.testkit.cluster.Checkout;
+import org.haarbiter.testkit.Checkout;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;

@@ -3,7 +3,7 @@ package org.haarbiter.system.scripts;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import org.haarbiter.system.RootPrivileges;
-import org.haarbiter.testkit.cluster.Checkout;
+import org.haarbiter.testkit.Checkout;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;

@@ -8,11 +8,11 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
+import org.haarbiter.testkit.Checkout;
 import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.ChildServer;
 import org.haarbiter.testkit.MysqlServer;
 import org.haarbiter.testkit.VirtualNetwork;
-import org.haarbiter.testkit.cluster.Checkout;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.jspecify.annotations.Nullable;
 

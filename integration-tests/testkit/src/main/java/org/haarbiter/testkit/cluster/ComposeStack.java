@@ -13,6 +13,7 @@ import java.util.stream.IntStream;
 import javax.net.ssl.SSLSocketFactory;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.tls.TlsContext;
+import org.haarbiter.testkit.Checkout;
 import org.haarbiter.testkit.Host;
 import org.haarbiter.testkit.TestAccount;
 import org.haarbiter.testkit.WriteWorkload;

@@ -6,6 +6,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeMap;
+import org.haarbiter.testkit.Checkout;
 import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.Host;
 

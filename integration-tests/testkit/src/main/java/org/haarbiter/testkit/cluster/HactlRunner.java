@@ -3,6 +3,7 @@ package org.haarbiter.testkit.cluster;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import org.haarbiter.testkit.Checkout;
 
 /** Runs {@code hactl} as a user would. */
 public final class HactlRunner {

@@ -9,6 +9,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.IntStream;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.testkit.Checkout;
 import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.Host;
 

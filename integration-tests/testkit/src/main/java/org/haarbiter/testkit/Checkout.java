@@ -1,4 +1,4 @@
-package org.haarbiter.testkit.cluster;
+package org.haarbiter.testkit;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
