@@ -638,12 +638,12 @@ public final class MariadbEngine extends SqlEngine {
     @Override
     @Nullable
     Observation drainWrites(ServerProcess server, long deadline) throws EngineException {
-        int privileged = privilegedWrites.countActive(deadline);
+        boolean privileged = privilegedWrites.hasActiveSession(deadline);
         Observation drained = drainWithScheduler(server, deadline);
-        if (privileged == 0) {
+        if (!privileged) {
             return drained;
         }
-        privilegedWrites.block(server.instance(), privileged, deadline);
+        privilegedWrites.block(server.instance(), deadline);
         return null;
     }
 
@@ -703,7 +703,11 @@ public final class MariadbEngine extends SqlEngine {
         String operation = "reading the received position";
         QueryResult status =
                 commands.run(operation, "SHOW SLAVE STATUS", deadline).get(0);
-        if (status.isEmpty() || applied.covers(parse(status.text(0, "Gtid_IO_Pos")))) {
+        // A change of source empties the relay log and the file name, but Gtid_IO_Pos keeps its value until a thread
+        // starts.
+        if (status.isEmpty()
+                || status.text(0, "Master_Log_File").isEmpty()
+                || applied.covers(parse(status.text(0, "Gtid_IO_Pos")))) {
             return false;
         }
         // Later events go into a new relay log, as after a restart.
@@ -1078,9 +1082,11 @@ public final class MariadbEngine extends SqlEngine {
         removeWaitingCommits(deadline);
         evictor.awaitPendingStatement(operation, deadline);
         ServerProcess server = local.process();
-        if (privilegedWrites.beforeReplication(server.instance(), deadline)) {
-            // A check may have reported the setting.
-            wakeUpHousekeeper();
+        // The receiver does not wait, because the new primary's commits may need its acks.
+        boolean defersApplier = privilegedWrites.awaitsReconnects()
+                && observer.queryReplication(operation, deadline).source() == null;
+        if (!defersApplier) {
+            allowApplierWrites(server, deadline);
         }
         boolean newServerId = serverIds.apply(commands, server.instance(), deadline);
         if (newServerId) {
@@ -1124,6 +1130,13 @@ public final class MariadbEngine extends SqlEngine {
                             + formatSeconds((deadline - System.nanoTime()) / 2) + ")",
                     deadline);
             stopApplier(operation, deadline);
+        }
+        if (resumed) {
+            // The data has changed, so the stop no longer protects a backup, and the operator may have ended it
+            // meanwhile.
+            kept = ReplicationThreads.NONE;
+        } else if (defersApplier) {
+            kept = ReplicationThreads.APPLIER;
         }
         if (skipped || resumed) {
             results = commands.run(operation, readOnlySql, deadline);
@@ -1176,6 +1189,17 @@ public final class MariadbEngine extends SqlEngine {
         }
         if (status.semiSync().sourceEnabled()) {
             commands.run(operation, "SET GLOBAL rpl_semi_sync_master_enabled=0", deadline);
+        }
+        if (defersApplier) {
+            allowApplierWrites(server, deadline);
+            commands.run(operation, "START SLAVE SQL_THREAD", deadline);
+        }
+    }
+
+    private void allowApplierWrites(ServerProcess server, long deadline) throws EngineException {
+        if (privilegedWrites.beforeApplier(server.instance(), deadline)) {
+            // A check may have reported the setting.
+            wakeUpHousekeeper();
         }
     }
 

@@ -129,15 +129,8 @@ class DbaToolsIT {
 
     /** Moves the primary from a to b. */
     private void heartbeatAsRootDoesNotMakeTheOldPrimaryDiverge() throws Exception {
-        Tool heartbeat = start(
-                "pt-heartbeat",
-                "--no-version-check",
-                "--update",
-                "--interval=0.05",
-                "--create-table",
-                "-D",
-                "percona",
-                asRoot(a));
+        Tool heartbeat =
+                start("pt-heartbeat", "--no-version-check", "--update", "--create-table", "-D", "percona", asRoot(a));
         Polling.await("a heartbeat", TIMEOUT)
                 .ignoreExceptions()
                 .until(() -> !b.queryAsRoot("SELECT ts FROM percona.heartbeat").isEmpty());
@@ -248,11 +241,22 @@ class DbaToolsIT {
         load.awaitAcknowledgedBy(b.address(), TIMEOUT);
         await(
                 a,
-                "only receives",
+                "receives",
+                // MariaDB also applies if the stop has left a backlog.
                 member -> member.replication().receiving()
-                        && !member.replication().applying());
+                        && !(mysql && member.replication().applying()));
         a.executeAsRoot("START REPLICA");
         await(a, "is healthy", MemberView::healthy);
+        if (!mysql) {
+            a.executeAsRoot("STOP REPLICA SQL_THREAD");
+            long applied = Long.parseLong(a.queryAsRoot(COUNT_WRITES));
+            Polling.await("a backlog", TIMEOUT).until(() -> Long.parseLong(b.queryAsRoot(COUNT_WRITES)) > applied + 5);
+            a.executeAsRoot("STOP REPLICA");
+            long written = Long.parseLong(b.queryAsRoot(COUNT_WRITES));
+            Polling.await("an applier that keeps running", TIMEOUT)
+                    .until(() -> Long.parseLong(a.queryAsRoot(COUNT_WRITES)) > written + 5);
+            await(a, "is healthy", MemberView::healthy);
+        }
 
         switchOver(a);
         await(

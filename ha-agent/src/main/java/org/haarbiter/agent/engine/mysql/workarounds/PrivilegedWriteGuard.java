@@ -21,7 +21,7 @@ import org.slf4j.LoggerFactory;
  * {@code super_read_only}, and the program reconnects after a kill. But a session takes its transaction access mode from a global default
  * when it connects, and that mode binds root too. So the drain makes the default read-only, and kills the privileged sessions.
  *
- * <p>An applier takes that mode as well. The default is therefore restored before the server replicates, once the programs have reconnected.
+ * <p>An applier takes that mode as well. The default is therefore restored before it starts, once the programs have had time to reconnect.
  * Their sessions stay read-only, so a promotion closes them. A file lets the next agent finish both. Command thread only.
  */
 public final class PrivilegedWriteGuard {
@@ -29,7 +29,7 @@ public final class PrivilegedWriteGuard {
     private static final String OPERATION = "making the sessions of privileged accounts read-only";
     private static final String UNDO_OPERATION = "letting new sessions write again";
 
-    /** A session counts if it was used within this time, and then gets as long to reconnect. The server's rejoin waits for that. */
+    /** A session counts if it was used within this time, and then gets as long to reconnect. The server's applier waits for that. */
     private static final int ACTIVE_SECONDS = 2;
 
     private static final long POLL_NANOS = 10_000_000;
@@ -48,8 +48,8 @@ public final class PrivilegedWriteGuard {
     private final StateFile file;
     private @Nullable Block block;
 
-    /** How many sessions are expected to reconnect. */
-    private int programs;
+    /** Until when the killed sessions' programs may reconnect. */
+    private long reconnectEndNanos = System.nanoTime();
 
     /** Reads the record of a previous agent, if any. */
     public PrivilegedWriteGuard(CommandRunner commands, MysqlSettings settings) {
@@ -65,9 +65,9 @@ public final class PrivilegedWriteGuard {
         }
     }
 
-    /** The number of privileged sessions that are in use. Call it before the drain, so that no client waits for it. */
-    public int countActive(long deadline) throws EngineException {
-        return privilegedSessions(" AND TIME<" + ACTIVE_SECONDS, deadline).size();
+    /** True if a privileged session is in use. Call it before the drain, so that no client waits for it. */
+    public boolean hasActiveSession(long deadline) throws EngineException {
+        return !privilegedSessions(" AND TIME<" + ACTIVE_SECONDS, deadline).isEmpty();
     }
 
     private QueryResult privilegedSessions(String condition, long deadline) throws EngineException {
@@ -75,12 +75,8 @@ public final class PrivilegedWriteGuard {
                 .get(0);
     }
 
-    /**
-     * Ends the privileged sessions of a drained server, and makes their successors read-only. The server's position is final only after this.
-     *
-     * @param active the result of {@link #countActive}
-     */
-    public void block(String instance, int active, long deadline) throws EngineException {
+    /** Ends the privileged sessions of a drained server, and makes their successors read-only. The server's position is final only after this. */
+    public void block(String instance, long deadline) throws EngineException {
         try {
             file.write(Map.of("instance", instance, "end-id", Block.OPEN));
             commands.tryRun("SET GLOBAL TRANSACTION READ ONLY", deadline);
@@ -94,10 +90,10 @@ public final class PrivilegedWriteGuard {
             return;
         }
         block = new Block(instance, Block.OPEN);
-        programs = active;
         QueryResult sessions = privilegedSessions("", deadline);
         LOG.warn("{}: {} of them could write after the switchover", OPERATION, sessions.size());
         kill(OPERATION, sessions, deadline);
+        reconnectEndNanos = System.nanoTime() + ACTIVE_SECONDS * 1_000_000_000L;
         // A killed session may still be committing.
         for (int i = 0; i < sessions.size(); i++) {
             while (!privilegedSessions(" AND ID=" + sessions.text(i, 0), deadline)
@@ -110,18 +106,21 @@ public final class PrivilegedWriteGuard {
         }
     }
 
+    /** True if {@link #beforeApplier} would wait. */
+    public boolean awaitsReconnects() {
+        return System.nanoTime() - reconnectEndNanos < 0;
+    }
+
     /**
      * Restores the default before an applier starts.
      *
      * @return true if it was read-only
      */
-    public boolean beforeReplication(String instance, long deadline) throws EngineException {
-        long startNanos = System.nanoTime();
-        long waitNanos = Math.min(ACTIVE_SECONDS * 1_000_000_000L, (deadline - startNanos) / 2);
-        while (programs > 0
-                && System.nanoTime() - startNanos < waitNanos
-                && privilegedSessions(" AND COMMAND<>'Killed'", deadline).size() < programs) {
-            LockSupport.parkNanos(5 * POLL_NANOS);
+    public boolean beforeApplier(String instance, long deadline) throws EngineException {
+        // The whole time, because a new session may be another program's.
+        long halfDeadline = System.nanoTime() + (deadline - System.nanoTime()) / 2;
+        while (awaitsReconnects() && System.nanoTime() - halfDeadline < 0) {
+            LockSupport.parkNanos(POLL_NANOS);
         }
         return restoreDefault(instance, deadline);
     }
@@ -149,7 +148,7 @@ public final class PrivilegedWriteGuard {
 
     /** Also in another process, because the restart of an adoption carries the variables over. */
     private boolean restoreDefault(String instance, long deadline) throws EngineException {
-        programs = 0;
+        reconnectEndNanos = System.nanoTime();
         if (block == null || block.endId() != Block.OPEN) {
             return false;
         }
