@@ -232,6 +232,9 @@ final class ReplicationPasswordKeeper implements AutoCloseable {
         Channel channel = accounts.channel();
         complete(current, step == Step.SWITCH && channel != Channel.CURRENT ? Step.CREATE : current.step());
         HostPort source = local.source();
+        if (channel == Channel.STOPPED && source != null) {
+            throw new EngineException("replication is stopped, and its account changes once it is started");
+        }
         if (channel == Channel.OUTDATED && source != null && ticker.nanos() - nextReconnectNanos >= 0) {
             nextReconnectNanos = ticker.nanos() + SLOW_RETRY_NANOS;
             reconnect.accept(source);

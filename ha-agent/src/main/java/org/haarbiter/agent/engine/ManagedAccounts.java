@@ -16,7 +16,10 @@ public interface ManagedAccounts {
         /** It has an account that stays, but is not connected. */
         DISCONNECTED,
         /** It has an older managed account. An {@link Engine#follow} that reconnects replaces it. */
-        OUTDATED
+        OUTDATED,
+
+        /** It has an older managed account, and keeps it while a replication thread is stopped. */
+        STOPPED
     }
 
     /** The account that this member uses. */

@@ -82,6 +82,23 @@ class ReplicationPasswordKeeperTest {
     }
 
     @Test
+    void switchWaitsForAStoppedReplicaAndReportsIt() {
+        assign(1, Step.DROP);
+        assign(2, Step.CREATE);
+        server.channel = ManagedAccounts.Channel.STOPPED;
+        assign(2, Step.SWITCH);
+        pass(10);
+        assertThat(reconnects).isEmpty();
+        assertThat(task.confirmed()).isFalse();
+        assertThat(String.valueOf(keeper.problem())).contains("replication is stopped");
+
+        server.channel = ManagedAccounts.Channel.CURRENT;
+        pass(10);
+        assertThat(task.confirmed()).isTrue();
+        assertThat(keeper.problem()).isNull();
+    }
+
+    @Test
     void olderPasswordReturnsNeitherFromTheMastersNorWithARestoredServer() {
         assign(2, Step.DROP);
         server.users.add(FIRST);

@@ -219,9 +219,30 @@ final class SqlManagedAccounts implements ManagedAccounts {
                 throw new EngineException("MariaDB discards a delayed replica's relay log when its account changes."
                         + " When another replica has caught up, run STOP SLAVE on this one");
             }
-            return Channel.OUTDATED;
+            return isKeptStopped(status) ? Channel.STOPPED : Channel.OUTDATED;
         }
         return status.text(0, "Slave_IO_Running").equals("Yes") ? Channel.CURRENT : Channel.DISCONNECTED;
+    }
+
+    /** True if a thread is stopped without an error. A delayed MariaDB replica's account changes once both are. */
+    private boolean isKeptStopped(QueryResult channel) throws EngineException {
+        QueryResult status = mysql
+                ? withSession(
+                        "reading the replication status",
+                        (session, deadline) -> session.run("SHOW REPLICA STATUS FOR CHANNEL ''", deadline)
+                                .get(0))
+                : channel;
+        if (status.isEmpty()) {
+            return false;
+        }
+        String prefix = mysql ? "Replica" : "Slave";
+        boolean receiver = status.text(0, prefix + "_IO_Running").equals("No");
+        boolean applier = status.text(0, prefix + "_SQL_Running").equals("No");
+        if (!mysql && receiver && applier && status.number(0, "SQL_Delay", 0) > 0) {
+            return false;
+        }
+        return (receiver && status.number(0, "Last_IO_Errno", 0) == 0)
+                || (applier && status.number(0, "Last_SQL_Errno", 0) == 0);
     }
 
     private <T> T withSession(String operation, Task<T> task) throws EngineException {
