@@ -205,7 +205,9 @@ final class DataCompleteness {
             startConfirmed |= atBarrier;
             updateCaughtUp(current, goal);
             updateRelayLogIntact(current, goal);
-            complete |= atBarrier && current.applying();
+            // A seal applies the relay log of an applier that an operator has stopped.
+            complete |=
+                    atBarrier && (current.applying() || current.stoppedThreads().hasApplier());
         }
         lostAtEarlierRestart &= !complete;
         missingPosition = complete ? "" : missingPosition;

@@ -10,6 +10,7 @@ import org.haarbiter.agent.engine.ReplicationThreads;
 import org.haarbiter.common.model.DataValidity;
 import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.NeededThreads;
 import org.haarbiter.common.model.PreparationTask;
 import org.haarbiter.common.model.PreparationTask.Action;
 import org.haarbiter.common.model.Problem;
@@ -482,17 +483,17 @@ final class Reconciler {
                         goal.epoch(), new FollowRequest(source, replica.sendsAcks(), reconnect, sourceHasAll, keep));
     }
 
-    /**
-     * The threads that the group can do without. A sync replica acknowledges with its receiver alone, which leaves a backup's data unchanged.
-     * Any other must apply too, or it would not join the sync set.
-     */
+    /** The threads that the group can do without. */
     private ReplicationThreads mayStayStopped(RoleGoal.Replica replica, boolean sameSource, long nowNanos) {
+        if (replica.needed() == NeededThreads.BOTH) {
+            return ReplicationThreads.NONE;
+        }
         if (!replica.sendsAcks()) {
-            return replica.acksNeeded() ? ReplicationThreads.NONE : ReplicationThreads.BOTH;
+            return ReplicationThreads.BOTH;
         }
         // Without a leader, no other replica can take its place. A new primary's first commits need it at once.
         boolean withoutLeader = nowNanos - heartbeats.acceptedNanos() >= AgentTimeouts.nanos(timeouts.leaseMillis());
-        return replica.acksNeeded() || withoutLeader || !sameSource
+        return replica.needed() == NeededThreads.RECEIVER || withoutLeader || !sameSource
                 ? ReplicationThreads.APPLIER
                 : ReplicationThreads.BOTH;
     }

@@ -218,7 +218,8 @@ public record Observation(
                 checks,
                 fullResponse,
                 dropsUnappliedOnRestart,
-                ageNanos);
+                ageNanos,
+                stoppedThreads);
     }
 
     /** Returns a copy with the given check results. */

@@ -21,6 +21,7 @@ import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.common.model.HeartbeatResponse;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.NeededThreads;
 import org.haarbiter.common.model.Peer;
 import org.haarbiter.common.model.PeerLeaseRequest;
 import org.haarbiter.common.model.PeerLeaseResponse;
@@ -325,7 +326,7 @@ final class AgentScenario {
         long lease = role == TargetRole.PRIMARY || role.isElection() ? 3_000 : 0;
         int requiredAcks = 0;
         boolean sendsAcks = false;
-        boolean acksNeeded = false;
+        NeededThreads needed = NeededThreads.NONE;
         String position = null;
         String barrier = null;
         String replicated = "";
@@ -349,7 +350,7 @@ final class AgentScenario {
                 case "lease" -> lease = line.millis(parts[1], "the lease");
                 case "required-acks" -> requiredAcks = line.number(parts[1], "a count");
                 case "sends-acks" -> sendsAcks = line.yesOrNo(parts[1], parts[0]);
-                case "acks-needed" -> acksNeeded = line.yesOrNo(parts[1], parts[0]);
+                case "needs" -> needed = line.oneOf(NeededThreads.class, parts[1], parts[0]);
                 case "position" -> position = parts[1].equals("empty") ? "" : parts[1];
                 case "barrier" -> barrier = parts[1];
                 case "replicated" -> replicated = parts[1];
@@ -367,7 +368,7 @@ final class AgentScenario {
                 default ->
                     throw line.error(
                             "unknown setting '" + parts[0] + "' (known: term, epoch, source, up-to, lease,"
-                                    + " required-acks, drift-pending, sends-acks, acks-needed, position, barrier, replicated, writer-id, peers, peer-lease, released, restart, mib-per-second, to, session)");
+                                    + " required-acks, drift-pending, sends-acks, needs, position, barrier, replicated, writer-id, peers, peer-lease, released, restart, mib-per-second, to, session)");
             }
         }
         if (role == TargetRole.REPLICA && source == null) {
@@ -393,7 +394,7 @@ final class AgentScenario {
                         position,
                         barrier == null ? position : barrier.equals("none") ? null : barrier,
                         peerList(peers, peerLease),
-                        acksNeeded);
+                        needed);
             case SEALED -> new RoleGoal.Sealed(targetPosition);
             case FENCED -> new RoleGoal.Fenced(position, false);
             case DRAINED -> new RoleGoal.Drained();

@@ -116,7 +116,7 @@ public record Goal(
                         position,
                         replica.barrier(),
                         replica.peers(),
-                        replica.acksNeeded()))
+                        replica.needed()))
                 : this;
     }
 

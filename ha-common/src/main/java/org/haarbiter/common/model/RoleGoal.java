@@ -82,7 +82,7 @@ public sealed interface RoleGoal {
      * @param barrier a position with everything that the member may have acknowledged before it restarted or lost data. It is complete
      *     again once it has this position. Null if it has reported neither, or the primary has not been probed since
      * @param peers the primary's agent, if its host is to be probed
-     * @param acksNeeded true if commits are blocked without this replica, so that it must replicate even if an operator has stopped it
+     * @param needed the threads that must run even if an operator has stopped them
      */
     record Replica(
             HostPort source,
@@ -91,7 +91,7 @@ public sealed interface RoleGoal {
             @Nullable String primaryPosition,
             @Nullable String barrier,
             PeerList peers,
-            boolean acksNeeded)
+            NeededThreads needed)
             implements RoleGoal {
         /** The goal of a replica for which no commit waits. */
         public Replica(
@@ -101,7 +101,7 @@ public sealed interface RoleGoal {
                 @Nullable String primaryPosition,
                 @Nullable String barrier,
                 PeerList peers) {
-            this(source, sendsAcks, position, primaryPosition, barrier, peers, false);
+            this(source, sendsAcks, position, primaryPosition, barrier, peers, NeededThreads.NONE);
         }
 
         @Override
@@ -111,7 +111,7 @@ public sealed interface RoleGoal {
 
         /** A copy with this awaited position. */
         public Replica withPosition(String awaited) {
-            return new Replica(source, sendsAcks, awaited, primaryPosition, barrier, peers, acksNeeded);
+            return new Replica(source, sendsAcks, awaited, primaryPosition, barrier, peers, needed);
         }
     }
 

@@ -21,6 +21,7 @@ import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.common.model.HeartbeatResponse;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.NeededThreads;
 import org.haarbiter.common.model.Peer;
 import org.haarbiter.common.model.PeerLeaseRequest;
 import org.haarbiter.common.model.PeerLeaseResponse;
@@ -654,7 +655,9 @@ public final class MessageDecoder {
                         : null,
                 message.hasBarrier() ? goalPosition("replica.barrier", message.getBarrier()) : null,
                 peers(message.getPeers()),
-                message.getAcksNeeded());
+                message.getApplierNeeded()
+                        ? NeededThreads.BOTH
+                        : message.getReceiverNeeded() ? NeededThreads.RECEIVER : NeededThreads.NONE);
     }
 
     private static RoleGoal fenced(GoalMessage.FencedMessage message) throws WireException {

@@ -14,6 +14,7 @@ import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.common.model.HeartbeatResponse;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.NeededThreads;
 import org.haarbiter.common.model.PasswordTask;
 import org.haarbiter.common.model.Peer;
 import org.haarbiter.common.model.PeerLeaseRequest;
@@ -515,7 +516,8 @@ public final class MessageEncoder {
         GoalMessage.ReplicaMessage.Builder message = GoalMessage.ReplicaMessage.newBuilder()
                 .setSource(encode(replica.source()))
                 .setSendsAcks(replica.sendsAcks())
-                .setAcksNeeded(replica.acksNeeded())
+                .setReceiverNeeded(replica.needed() != NeededThreads.NONE)
+                .setApplierNeeded(replica.needed() == NeededThreads.BOTH)
                 .setPosition(replica.position())
                 .setPeers(encode(replica.peers()));
         String barrier = replica.barrier();

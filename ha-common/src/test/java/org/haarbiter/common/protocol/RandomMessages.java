@@ -18,6 +18,7 @@ import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.common.model.HeartbeatResponse;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.NeededThreads;
 import org.haarbiter.common.model.Peer;
 import org.haarbiter.common.model.PeerLeaseRequest;
 import org.haarbiter.common.model.PeerLeaseResponse;
@@ -209,7 +210,7 @@ public final class RandomMessages {
                         orNull(position(kind)),
                         orNull(position(kind)),
                         peers,
-                        random.nextBoolean());
+                        NeededThreads.values()[random.nextInt(NeededThreads.values().length)]);
             case SEALED -> new RoleGoal.Sealed(position(kind));
             case FENCED -> new RoleGoal.Fenced(orNull(position(kind)), random.nextBoolean());
             case DRAINED -> new RoleGoal.Drained();

@@ -29,6 +29,7 @@ import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.NeededThreads;
 import org.haarbiter.common.model.PreparationTask;
 import org.haarbiter.common.model.PreparationTask.Action;
 import org.haarbiter.common.model.Problem;
@@ -1210,7 +1211,9 @@ final class MasterScenario {
         return goal.role().name().toLowerCase(Locale.ROOT) + " at epoch " + goal.epoch() + " of term " + goal.term()
                 + (goal.source() == null ? "" : ", source " + goal.source().host())
                 + (goal.target() instanceof RoleGoal.Replica replica && replica.sendsAcks() ? ", sends acks" : "")
-                + (goal.target() instanceof RoleGoal.Replica stopped && stopped.acksNeeded() ? ", acks needed" : "")
+                + (goal.target() instanceof RoleGoal.Replica stopped && stopped.needed() != NeededThreads.NONE
+                        ? ", needs " + stopped.needed().name().toLowerCase(Locale.ROOT)
+                        : "")
                 + (goal.target() instanceof RoleGoal.Rebuild rebuild && rebuild.automatic()
                         ? ", " + rebuild.maxMibPerSecond() + " MiB/s"
                         : "")

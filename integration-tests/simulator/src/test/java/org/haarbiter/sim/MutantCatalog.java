@@ -184,8 +184,8 @@ final class MutantCatalog {
                     "commits wait for a stopped replica for ever",
                     "liveness",
                     master("rules/GoalPlanner"),
-                    "acksNeeded(group, member, primary, settings)));",
-                    "false));"),
+                    "neededThreads(group, member, primary, settings)));",
+                    "NeededThreads.NONE));"),
             mutant(
                     SeedRange.REDIS_CLUSTER,
                     "a Redis Cluster node without leases is fenced",

@@ -11,6 +11,7 @@ import org.haarbiter.common.model.DataContents;
 import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.NeededThreads;
 import org.haarbiter.common.model.Peer;
 import org.haarbiter.common.model.PeerList;
 import org.haarbiter.common.model.RoleGoal;
@@ -315,28 +316,31 @@ public final class GoalPlanner {
                 position,
                 barrier,
                 replica.peers(),
-                acksNeeded(group, member, primary, settings)));
+                neededThreads(group, member, primary, settings)));
     }
 
     /**
-     * See {@link RoleGoal.Replica#acksNeeded}. An asynchronous replica is asked only once the running ones have had their chance to stand in,
-     * and never a delayed one, which could not join the sync set.
+     * See {@link RoleGoal.Replica#needed}. An applier is started only once the running replicas have had their chance to stand in, or if commits
+     * have stopped waiting because none could. A delayed replica could not join the sync set.
      */
-    private static boolean acksNeeded(
+    private static NeededThreads neededThreads(
             Group group, ReceivedReport replica, ReceivedReport primary, RuleSettings settings) {
         if (!SyncSetPlanner.appliesTo(group)
                 || replica.isReplicating()
                 || replica.report().state() != ServerState.RUNNING) {
-            return false;
+            return NeededThreads.NONE;
         }
         Member member = group.member(replica.report().member());
         long overdueNanos =
                 primary.blockedNanos(primary.arrivedNanos()) - Nanos.ofMillis(settings.heartbeatTimeoutMillis());
-        if (member.ackRole() == AckRole.SYNC) {
-            return overdueNanos >= 0;
+        boolean unacknowledged = group.requiredAcks() == 0
+                && !group.maintenance().overrides().acksSuspended()
+                && primary.report().syncReplicas() <= 0;
+        if ((overdueNanos >= settings.waits().standInDelayNanos() || (unacknowledged && member.electable()))
+                && !replica.report().checks().delayed()) {
+            return NeededThreads.BOTH;
         }
-        return overdueNanos >= settings.waits().standInDelayNanos()
-                && !replica.report().checks().delayed();
+        return overdueNanos >= 0 && member.ackRole() == AckRole.SYNC ? NeededThreads.RECEIVER : NeededThreads.NONE;
     }
 
     /**

@@ -94,7 +94,8 @@ final class SemiSyncRules {
         if (blockedNanos < snapshot.settings().waits().standInDelayNanos()
                 || group.replicas().stream()
                         .anyMatch(replica -> SyncSetPlanner.isReady(snapshot, replica, primary)
-                                || isEnablingAcks(snapshot, replica))) {
+                                || isEnablingAcks(snapshot, replica)
+                                || (blockedNanos < timeoutNanos && isStopped(snapshot, replica)))) {
             return null;
         }
         return SyncSetPlanner.lostOtherSite(
@@ -102,6 +103,17 @@ final class SemiSyncRules {
                 group.primaryMember().site(),
                 member -> snapshot.isUnreachable(member)
                         || (blockedNanos >= timeoutNanos && IsolationCheck.isCutOff(snapshot, member)));
+    }
+
+    /** True for a local replica that could stand in once its goal has started its replication. */
+    private static boolean isStopped(GroupSnapshot snapshot, Member replica) {
+        Group group = snapshot.adopted();
+        ReceivedReport lastReport = snapshot.runningReport(replica.name());
+        return lastReport != null
+                && !group.isRemote(replica)
+                && SyncSetPlanner.isSuitable(snapshot, replica)
+                && lastReport.report().hasSource(group.primaryMember().address())
+                && !lastReport.isReplicating();
     }
 
     /** True for a local replica that has just been told to acknowledge. It receives nothing while it reconnects for that. */
