@@ -74,6 +74,7 @@ public final class AgentCore {
 
     private String errantTransactions = "";
     private boolean stopping;
+    private boolean successorReady;
     private long watchdogLeaseMillis;
     private String logTruncation = "";
     private List<ServerKill> kills = List.of();
@@ -453,7 +454,7 @@ public final class AgentCore {
         stamp = stamp.releasedAt(release.epoch(), release.stamp().signature());
         lease.reset();
         requester.onLeaderResponse();
-        completeness.onObserveGoal();
+        completeness.onReleased();
         reconciler.onReleased();
     }
 
@@ -559,6 +560,13 @@ public final class AgentCore {
         return fencing.mayNeedFence(observation(), goal, reconciler.state());
     }
 
+    /** True if the server acknowledges no write once its replicas are sealed, with or without a fence. */
+    public boolean commitsWaitForAcks() {
+        Observation server = observation();
+        return fencing.commitsWaitForAcks(
+                server, reconciler.state(), reconciler.observedAcks(server, probes.fullResponseNanos()));
+    }
+
     /** True if this agent has enabled writes on a single server that nothing but a fence keeps from acknowledging them. */
     public boolean isWritableWithoutAcks() {
         return reconciler.state().writableEpoch() > 0
@@ -596,9 +604,17 @@ public final class AgentCore {
         return fencing.leaseEndNanos(goal);
     }
 
-    /** How long after its lease a fence may take because commits wait for acks, in ns. It is handed over with the lease. */
+    /** How long after its lease a fence may take because commits wait for acks, in ns. It is handed over with the lease. Thread-safe. */
     public long fenceGraceNanos() {
         return fencing.fenceGraceNanos();
+    }
+
+    /**
+     * How much later the fence of a handed-over lease may start, in ns. The masters rely only on the end of the grace period, which does not
+     * move, so a slow start of the next agent may use half of it.
+     */
+    public static long handoverExtensionNanos(long fenceGraceNanos) {
+        return fenceGraceNanos / 2;
     }
 
     /** Sets the previous agent's {@link #fenceGraceNanos}. Call before the first event. Has no effect unless a lease was handed over. */
@@ -606,13 +622,26 @@ public final class AgentCore {
         fencing.inheritFenceGrace(nanos);
     }
 
-    /** True if a graceful stop now would interrupt no step, need no fence, and leave most of a lease to the next agent. */
-    public boolean canHandOver(long nowNanos) {
+    /**
+     * True if this process may replace the agent now: the server has no lease to lose, or a graceful stop would interrupt no step, need no
+     * fence, and leave most of a lease to the next agent. The caller must then stop this agent, or ask again.
+     *
+     * @param successorConnected true if the next agent could renew the lease at once
+     */
+    public boolean prepareHandover(boolean successorConnected, long nowNanos) {
         Goal currentGoal = goal;
-        return currentGoal != null
+        // An inherited lease may still be renewed during its grace period.
+        long endNanos = leaseEndNanos() + (currentGoal == null ? fenceGraceNanos() : 0);
+        if (!mayNeedFence() || endNanos <= nowNanos) {
+            return true;
+        }
+        // Set first, because it lets the stop accept whatever lease the leader grants.
+        successorReady = successorConnected;
+        successorReady &= currentGoal != null
                 && lease.isFresh(currentGoal, nowNanos)
                 && reconciler.isIdle()
                 && fenceBeforeStop(nowNanos) == null;
+        return successorReady;
     }
 
     // The commands.
@@ -683,9 +712,14 @@ public final class AgentCore {
      */
     public Step.@Nullable Fence fenceBeforeStop(long nowNanos) {
         Observation server = lastObservation;
+        Goal currentGoal = goal;
+        long leaseMillis = successorReady && currentGoal != null
+                ? Math.min(currentGoal.leaseMillis(), timeouts.leaseMillis())
+                : timeouts.leaseMillis();
         return server == null || server.state() == ServerState.DEAD || server.isStandby()
                 ? null
-                : reconciler.fenceBeforeStop(server, probes.fullResponseNanos(), goal, nowNanos);
+                : reconciler.fenceBeforeStop(
+                        server, probes.fullResponseNanos(), goal, AgentTimeouts.nanos(leaseMillis) / 2, nowNanos);
     }
 
     /**
@@ -765,7 +799,7 @@ public final class AgentCore {
                         stamp,
                         stopping ? 0 : lease.desiredMillis(watchdogLeaseMillis, clock.nanos()),
                         prober.unreachableEpoch(),
-                        failure == null ? "" : failure.message(),
+                        reconciler.reportedFailure(),
                         reconciler.acksDisabled(server, currentGoal),
                         kills,
                         host.switchoverRequest()),

@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 final class DataCompleteness {
     private final EngineCapabilities capabilities;
     private final String completeInstance;
-    private final boolean neverAdopted;
+    private boolean neverAdopted;
     private boolean complete;
 
     /**
@@ -161,6 +161,12 @@ final class DataCompleteness {
 
     /** Records that the masters do not know this member yet. They may adopt it before the next probe. */
     void onObserveGoal() {
+        observeGoalSeen = true;
+    }
+
+    /** Records that the group was released. The next adoption is like the first. */
+    void onReleased() {
+        neverAdopted = true;
         observeGoalSeen = true;
     }
 

@@ -43,7 +43,7 @@ final class FencingPolicy {
      * How long fencing may take after lease expiry, since no write is acknowledged to a client; 0 if commits require no
      * acks.
      */
-    private long fenceGraceNanos;
+    private volatile long fenceGraceNanos;
 
     /**
      * The deadline for the first response of a process whose start this agent observed. {@link Long#MIN_VALUE} if the
@@ -153,7 +153,7 @@ final class FencingPolicy {
         // timeout.
         boolean timedOut = nowNanos
                 >= (requiresAcks(server)
-                        ? confirmDeadlineNanos
+                        ? confirmDeadlineNanos + AgentCore.handoverExtensionNanos(fenceGraceNanos)
                         : Math.min(confirmDeadlineNanos, crashedLeaseEndNanos) - shorteningNanos);
         // A hung server may resume and write.
         boolean writable = server.state() != ServerState.DEAD && (server.writable() || state.leftWritable());
@@ -253,6 +253,7 @@ final class FencingPolicy {
      *
      * @param promotedNanos when this agent enabled writes (not when it found them enabled); {@link Long#MIN_VALUE} for
      *     never
+     * @param restartNanos how much of the lease the next agent needs to start
      */
     Step.@Nullable Fence fenceBeforeStop(
             Observation server,
@@ -260,6 +261,7 @@ final class FencingPolicy {
             EnforcementState state,
             @Nullable Step runningStep,
             long promotedNanos,
+            long restartNanos,
             long nowNanos) {
         if (!capabilities.protocol().usesLeases()) {
             return null;
@@ -267,7 +269,7 @@ final class FencingPolicy {
 
         long leaseEnd = leaseEndNanos(goal);
         long leaseNanos = AgentTimeouts.nanos(timeouts.leaseMillis());
-        boolean leaseExpiring = leaseEnd == Long.MIN_VALUE || leaseEnd - nowNanos < leaseNanos / 2;
+        boolean leaseExpiring = leaseEnd == Long.MIN_VALUE || leaseEnd - nowNanos < restartNanos;
         if (goal == null) {
             return previouslyAdopted && (server.writable() || state.leftWritable()) && leaseExpiring
                     ? new Step.Fence(
@@ -354,7 +356,7 @@ final class FencingPolicy {
      * True if no write is acknowledged to a client before a replica has it. A promotion sets the required acks before
      * it enables writes.
      */
-    private boolean commitsWaitForAcks(Observation server, EnforcementState state, int requiredAcks) {
+    boolean commitsWaitForAcks(Observation server, EnforcementState state, int requiredAcks) {
         boolean writable = server.writable() || state.writableEpoch() > 0;
         return fenceGraceNanos > 0 && (!writable || requiredAcks > 0);
     }

@@ -65,6 +65,10 @@ final class Reconciler {
     private @Nullable Step lastStep;
     private long retryNanos = Long.MIN_VALUE;
     private @Nullable Problem failure;
+    private long stepStartNanos;
+
+    /** True if the last step was a promotion that used up its time, which is at least a lease. */
+    private boolean promotionTimedOut;
 
     /**
      * When this agent enabled writes. Unlike {@link EnforcementState#writableSinceNanos}, not set when it found them
@@ -135,7 +139,7 @@ final class Reconciler {
     }
 
     /** As {@link #requiredAcks}, but 0 until the server has shown its settings. A fence gets more time only if commits do wait. */
-    private int observedAcks(Observation server, long fullResponseNanos) {
+    int observedAcks(Observation server, long fullResponseNanos) {
         return server.requiredAcks() < 0 ? 0 : requiredAcks(server, fullResponseNanos);
     }
 
@@ -191,6 +195,12 @@ final class Reconciler {
     @Nullable
     Problem failure() {
         return failure != null ? failure : eviction.failure();
+    }
+
+    /** See {@link org.haarbiter.common.model.AgentStatus#commandFailure}. */
+    String reportedFailure() {
+        Problem last = failure != null && promotionTimedOut ? null : failure();
+        return last == null ? "" : last.message();
     }
 
     /** True if no readers may be sent to the server: it rejects them, or they would be disconnected. */
@@ -368,6 +378,7 @@ final class Reconciler {
         if (kept != stopped) {
             drifts.recordStopEnded(kept, nowNanos);
         }
+        stepStartNanos = nowNanos;
         runningStep = step;
         return step;
     }
@@ -416,15 +427,16 @@ final class Reconciler {
             return null;
         }
         state = state.beforeStep(step);
+        stepStartNanos = nowNanos;
         runningStep = step;
         return step;
     }
 
     /** See {@link AgentCore#fenceBeforeStop}. */
     Step.@Nullable Fence fenceBeforeStop(
-            Observation server, long fullResponseNanos, @Nullable Goal goal, long nowNanos) {
+            Observation server, long fullResponseNanos, @Nullable Goal goal, long restartNanos, long nowNanos) {
         fencingPolicy.updateDeadline(server, goal, state, observedAcks(server, fullResponseNanos));
-        return fencingPolicy.fenceBeforeStop(server, goal, state, runningStep, promotedNanos, nowNanos);
+        return fencingPolicy.fenceBeforeStop(server, goal, state, runningStep, promotedNanos, restartNanos, nowNanos);
     }
 
     private boolean isBackingOff(Step step, long nowNanos) {
@@ -682,6 +694,8 @@ final class Reconciler {
             rebuilt = problem == null;
         }
         failure = commandFailure(problem);
+        promotionTimedOut = step instanceof Step.Promote
+                && nowNanos - stepStartNanos >= AgentTimeouts.nanos(timeouts.leaseMillis()) * 9 / 10;
         if (problem == null) {
             onStepSucceeded(step, exited, nowNanos);
         } else if (step instanceof Step.Follow) {

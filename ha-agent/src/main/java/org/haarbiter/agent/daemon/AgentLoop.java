@@ -319,6 +319,12 @@ public final class AgentLoop implements AutoCloseable {
         return core.leaseRemainingNanos(ticker.nanos());
     }
 
+    /** See {@link AgentCore#fenceGraceNanos}; 0 until the server's commits do wait for acks. Thread-safe. */
+    long fenceGraceNanos() {
+        MemberReport report = latestReport;
+        return report != null && report.requiredAcks() > 0 ? core.fenceGraceNanos() : 0;
+    }
+
     /** A step type and its outcome. */
     public record StepCount(String step, String outcome) {}
 
@@ -349,7 +355,7 @@ public final class AgentLoop implements AutoCloseable {
         }
         try {
             event.run();
-            watchdog.setMayNeedFence(core.mayNeedFence(), ticker.nanos());
+            watchdog.selectTimeout(core.mayNeedFence(), core.commitsWaitForAcks(), ticker.nanos());
             advance();
             health = core.health();
             long now = ticker.nanos();
@@ -646,7 +652,7 @@ public final class AgentLoop implements AutoCloseable {
     private @Nullable Observation runStep(Step step) throws EngineException {
         Duration timeout = commandTimeouts.of(step.kind());
         BooleanSupplier leaseValid =
-                () -> !closed && !watchdog.isRelaxed() && core.hasLease(step.epoch(), ticker.nanos());
+                () -> !closed && !watchdog.isShortTimeoutPending() && core.hasLease(step.epoch(), ticker.nanos());
         switch (step.kind()) {
             case FENCE -> engine.fence(Duration.ofMillis(timing.fenceTimeoutMillis()), this::graceNanos);
             case DRAIN -> {
@@ -773,9 +779,9 @@ public final class AgentLoop implements AutoCloseable {
         }
     }
 
-    /** See {@link AgentCore#canHandOver}; false if the loop does not respond within a heartbeat interval. Thread-safe. */
-    boolean canHandOver() throws InterruptedException {
-        Future<Boolean> ready = eventLoop.submit(() -> core.canHandOver(ticker.nanos()));
+    /** See {@link AgentCore#prepareHandover}; false if the loop does not respond within a heartbeat interval. Thread-safe. */
+    boolean prepareHandover(boolean successorConnected) throws InterruptedException {
+        Future<Boolean> ready = eventLoop.submit(() -> core.prepareHandover(successorConnected, ticker.nanos()));
         return ready.await(timing.heartbeatIntervalMillis()) && Boolean.TRUE.equals(ready.getNow());
     }
 
@@ -823,10 +829,11 @@ public final class AgentLoop implements AutoCloseable {
         }
     }
 
-    /** Waits up to the command timeout for the command that was running at {@link #close}. */
+    /** Waits for the command that was running at {@link #close}, for as long as one that enables writes may take. */
     void awaitCommand() throws InterruptedException {
-        if (!commandExecutor.awaitTermination(timing.commandTimeoutMillis(), TimeUnit.MILLISECONDS)) {
-            LOG.warn("a command is still running after {} ms", timing.commandTimeoutMillis());
+        long millis = commandTimeouts.longest(Step.Kind.PROMOTE).toMillis();
+        if (!commandExecutor.awaitTermination(millis, TimeUnit.MILLISECONDS)) {
+            LOG.warn("a command is still running after {} ms", millis);
         }
     }
 }

@@ -39,6 +39,14 @@ final class AgentSupervisor {
     /** The links that are connected for the agent of these settings. */
     private record Successor(Version version, MasterLinks links) {}
 
+    /**
+     * What is needed to fence the server if no agent starts in time.
+     *
+     * @param lease null if the server has none, or it is unknown
+     */
+    private record PendingStart(
+            AgentSettings settings, @Nullable HandedOverLease lease) {}
+
     private final ServiceManager unit;
     private final Consumer<String> statusSink;
     private final @Nullable String label;
@@ -48,8 +56,8 @@ final class AgentSupervisor {
     private volatile @Nullable Version started;
     private volatile @Nullable Exception failure;
 
-    /** The settings used to fence the server if no agent starts in time; null while no start is pending. */
-    private volatile @Nullable AgentSettings pendingStartSettings;
+    /** Null while no start is pending. */
+    private volatile @Nullable PendingStart pendingStart;
 
     // Guarded by this.
     private @Nullable Version desired;
@@ -61,6 +69,7 @@ final class AgentSupervisor {
     // Confined to the thread that calls checkLiveness.
     private long stalledMillis;
     private long pendingStartMillis;
+    private @Nullable PendingStart overdueStart;
 
     /**
      * Starts the supervisor thread.
@@ -78,7 +87,7 @@ final class AgentSupervisor {
         this.unit = unit;
         this.statusSink = statusSink;
         this.label = label;
-        this.pendingStartSettings = initial.settings;
+        this.pendingStart = new PendingStart(initial.settings, null);
         // The first start competes for CPU with all other agents, so it gets twice the time.
         this.pendingStartMillis = -initial.settings.timing().leaseMillis() / 2;
         startThread("agent-supervisor", () -> {
@@ -88,7 +97,7 @@ final class AgentSupervisor {
             } catch (InterruptedException e) {
                 throw new IllegalStateException("unexpected interrupt of the supervisor thread", e);
             }
-            unit.setMayNeedFence(this, false, System.nanoTime());
+            unit.setTimeout(this, null, System.nanoTime());
             terminated.complete(null);
         });
     }
@@ -162,34 +171,41 @@ final class AgentSupervisor {
     }
 
     /**
-     * Triggers a fence if the agent is hung, or if none has started within half a lease. Measures time by counting
-     * calls, so a pause of the entire process does not count as a hang.
+     * Triggers a fence if the agent is hung, or if none has started within the lease that was handed over, or else within half a lease.
+     * Measures all but a lease by counting calls, so a pause of the entire process does not count as a hang.
      *
      * @param timeoutMillis how long an agent's loop may make no progress while its server may need a fence; 0 to disable that check
      */
     void checkLiveness(long elapsedMillis, long timeoutMillis) {
         RunningAgent running = agent;
         stalledMillis = running == null || running.watchdog().pollProgress() ? 0 : stalledMillis + elapsedMillis;
-        boolean urgent = running != null && running.watchdog().mayNeedFence();
-        if (timeoutMillis > 0
-                && stalledMillis >= Math.max(timeoutMillis, urgent ? 0 : ServiceManager.RELAXED_WATCHDOG_MILLIS)) {
+        if (running != null
+                && timeoutMillis > 0
+                && stalledMillis >= Math.max(timeoutMillis, running.watchdog().minTimeoutMillis())) {
             stalledMillis = 0;
             synchronized (this) {
                 stalled = true;
                 notifyAll();
             }
         }
-        AgentSettings settings = pendingStartSettings;
-        long before = pendingStartMillis;
-        pendingStartMillis = settings == null ? 0 : before + elapsedMillis;
-        if (settings != null
-                && before < settings.timing().leaseMillis() / 2
-                && pendingStartMillis >= settings.timing().leaseMillis() / 2) {
+        PendingStart pending = pendingStart;
+        pendingStartMillis = pending == null ? 0 : pendingStartMillis + elapsedMillis;
+        PendingStart overdue = pending != null && isOverdue(pending, elapsedMillis) ? pending : null;
+        if (overdue != null && !overdue.equals(overdueStart)) {
             startThread("fence-hook", () -> {
                 LOG.error("no agent started for this server in time");
-                StopHook.fenceAndClose(settings);
+                StopHook.fenceAndClose(overdue.settings(), overdue.lease(), () -> agent != null);
             });
         }
+        overdueStart = overdue;
+    }
+
+    private boolean isOverdue(PendingStart pending, long tickMillis) {
+        HandedOverLease lease = pending.lease();
+        // The next call would be too late.
+        return lease == null
+                ? pendingStartMillis >= pending.settings().timing().leaseMillis() / 2
+                : System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(tickMillis) - lease.fenceNanos() >= 0;
     }
 
     private void supervise() throws InterruptedException {
@@ -199,7 +215,7 @@ final class AgentSupervisor {
             if (running == null) {
                 if (lastStarted == null && !EpochFile.exists(version.settings.stateDirectory())) {
                     // The server has never had a lease, so this agent must not fence it.
-                    pendingStartSettings = null;
+                    pendingStart = null;
                 }
                 retry(version, lastStarted);
                 continue;
@@ -216,12 +232,13 @@ final class AgentSupervisor {
         }
         takeLinks(null);
         // If stopped between two agents, the previous one may have left a lease that no agent enforces.
-        stopResult.complete(lastStarted == null || pendingStartSettings == null);
+        stopResult.complete(lastStarted == null || pendingStart == null);
     }
 
     /** Applies changed settings until the agent must stop. Returns the last settings that it has run with. */
     private Version runUntilReplaced(RunningAgent running, Version first) throws InterruptedException {
         Version current = first;
+        AgentSettings requested = first.settings;
         synchronized (this) {
             stalled = false;
         }
@@ -231,8 +248,11 @@ final class AgentSupervisor {
             if (next == null) {
                 return current;
             }
+            // A file that was only touched asks for a new agent, which reads the server's certificates again.
+            boolean touched = next.settings.equals(requested) && !next.fingerprint.equals(current.fingerprint);
+            requested = next.settings;
             try {
-                if (running.tryApply(next.settings)) {
+                if (!touched && running.tryApply(next.settings)) {
                     LOG.info("the running agent has applied the settings");
                     current = next;
                 } else if (prepareSuccessor(running, next)) {
@@ -295,10 +315,15 @@ final class AgentSupervisor {
     }
 
     private void stopGracefully(RunningAgent running, AgentSettings settings) {
-        pendingStartSettings = settings;
+        pendingStart = new PendingStart(settings, running.lease());
         boolean graceful = running.stopGracefully();
+        // The stop may have obtained a longer lease.
+        HandedOverLease lease = running.lease();
+        if (lease != null) {
+            pendingStart = new PendingStart(settings, lease);
+        }
         if (desired() == null) {
-            pendingStartSettings = null;
+            pendingStart = null;
             stopResult.complete(graceful);
         }
         if (!graceful) {
@@ -307,16 +332,16 @@ final class AgentSupervisor {
     }
 
     private @Nullable RunningAgent start(Version version) {
-        AgentSettings pending = pendingStartSettings;
+        PendingStart pending = pendingStart;
         MasterLinks links = takeLinks(version);
         try {
             RunningAgent running = new RunningAgent(version.settings, unit, this, statusSink, links);
-            pendingStartSettings = null;
+            pendingStart = null;
             running.listen();
             agent = running;
             failure = null;
         } catch (IOException | SettingsException e) {
-            pendingStartSettings = pending;
+            pendingStart = pending;
             if (links != null) {
                 links.close();
             }

@@ -10,9 +10,6 @@ import org.haarbiter.agent.core.Step;
  * with the same timeout. Thread-safe.
  */
 final class CommandTimeouts {
-    /** A running step delays those of a newer goal, except a fence. */
-    private static final int MAX_FACTOR = 4;
-
     private final Duration base;
     private final Map<Step.Kind, Integer> factors = new ConcurrentHashMap<>();
 
@@ -24,13 +21,26 @@ final class CommandTimeouts {
         return base.multipliedBy(factors.getOrDefault(kind, 1));
     }
 
+    /** The longest timeout of this kind of step. */
+    Duration longest(Step.Kind kind) {
+        return base.multipliedBy(maxFactor(kind));
+    }
+
+    /** A running step delays all others except a fence. */
+    private static int maxFactor(Step.Kind kind) {
+        return switch (kind) {
+            // Clients are blocked during a drain. A replica's steps must leave time for the seal of a failover or an
+            // expired ack lease.
+            case DRAIN, FOLLOW, DISCONNECT_CLIENTS -> 1;
+            case SEAL -> 4;
+            default -> 2;
+        };
+    }
+
     /** Doubles the timeout after an attempt that has used it up, and resets it after any other. */
     void onFinished(Step.Kind kind, boolean failed, Duration elapsed) {
-        // Clients are blocked during a drain, so a slow one must fail.
-        if (failed
-                && kind != Step.Kind.DRAIN
-                && elapsed.compareTo(of(kind).multipliedBy(9).dividedBy(10)) >= 0) {
-            factors.put(kind, Math.min(MAX_FACTOR, 2 * factors.getOrDefault(kind, 1)));
+        if (failed && elapsed.compareTo(of(kind).multipliedBy(9).dividedBy(10)) >= 0) {
+            factors.put(kind, Math.min(maxFactor(kind), 2 * factors.getOrDefault(kind, 1)));
         } else {
             factors.remove(kind);
         }

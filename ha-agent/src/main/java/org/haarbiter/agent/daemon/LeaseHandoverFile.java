@@ -10,7 +10,7 @@ import java.nio.file.Path;
 import org.haarbiter.agent.engine.disk.DurableFiles;
 
 /**
- * Hands over the lease from a gracefully stopping agent to the next one. The expiry is stored as system uptime, a
+ * Hands over the lease from a gracefully stopping agent to the next one. It is counted from the system uptime, a
  * monotonic clock that all processes share and that advances during suspend. Not thread-safe.
  */
 final class LeaseHandoverFile {
@@ -53,7 +53,7 @@ final class LeaseHandoverFile {
      * Stores the lease for the next agent. No sync is needed: a host crash also stops the server that holds the lease.
      */
     void write(long remainingNanos, long fenceGraceNanos) throws IOException {
-        String line = (uptime.nanos() + remainingNanos - RESOLUTION_NANOS) + " " + fenceGraceNanos + "\n";
+        String line = uptime.nanos() + " " + (remainingNanos - RESOLUTION_NANOS) + " " + fenceGraceNanos + "\n";
         try (FileChannel channel = DurableFiles.recreate(file)) {
             channel.write(ByteBuffer.wrap(line.getBytes(StandardCharsets.US_ASCII)));
         }
@@ -62,19 +62,21 @@ final class LeaseHandoverFile {
     /**
      * Reads and deletes the stored lease.
      *
-     * @param maxLeaseNanos the longest possible lease; a longer one is from another boot
+     * @param maxLeaseNanos the next agent's lease duration, which a reload may have shortened
      */
     Handover consume(long maxLeaseNanos) throws IOException {
         if (!Files.exists(file)) {
             return new Handover(Long.MIN_VALUE, 0);
         }
-        String[] fields = Files.readString(file).strip().split(" ", 2);
+        String[] fields = Files.readString(file).strip().split(" ", 3);
         Files.delete(file);
         try {
-            long remaining = Long.parseLong(fields[0]) - uptime.nanos();
-            return remaining > maxLeaseNanos
+            long elapsed = uptime.nanos() - Long.parseLong(fields[0]);
+            // A file from the future is from another boot.
+            return fields.length < 3 || elapsed < 0
                     ? new Handover(0, 0)
-                    : new Handover(remaining, fields.length == 2 ? Long.parseLong(fields[1]) : 0);
+                    : new Handover(
+                            Math.min(Long.parseLong(fields[1]) - elapsed, maxLeaseNanos), Long.parseLong(fields[2]));
         } catch (NumberFormatException e) {
             // Partially written: the previous agent held a lease whose expiry is unknown.
             return new Handover(0, 0);

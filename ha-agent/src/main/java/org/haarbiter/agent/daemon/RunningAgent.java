@@ -17,7 +17,6 @@ import org.haarbiter.agent.process.HostLock;
 import org.haarbiter.agent.process.ProcessTable;
 import org.haarbiter.common.http.HttpListener.Reply;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.SwitchoverRequest;
 import org.haarbiter.common.ratelimit.ConnectionLimits;
 import org.haarbiter.common.ratelimit.RejectionMetrics;
@@ -60,7 +59,7 @@ final class RunningAgent {
     /**
      * Creates and starts the agent, without its {@linkplain #listen listeners}.
      *
-     * @param server see {@link ServiceManager#setMayNeedFence}
+     * @param server see {@link ServiceManager#setTimeout}
      * @param connected links for these settings, which the agent takes over; null to create them
      * @throws IOException if another agent manages the server, or a port or the state directory cannot be used; all
      *     resources are then released
@@ -193,12 +192,18 @@ final class RunningAgent {
 
     /** True if a new agent with these links could take over now without a fence. */
     boolean canHandOverTo(MasterLinks successor) throws InterruptedException {
-        MemberReport report = node.loop().latestReport();
-        // A server without a lease has nothing to lose.
-        return report == null
-                || report.writableEpoch() == 0
-                || !watchdog.mayNeedFence()
-                || (successor.canReplace(masters) && node.loop().canHandOver());
+        return node.loop().prepareHandover(successor.canReplace(masters));
+    }
+
+    /** The lease that the next agent would inherit now; null for none. */
+    @Nullable
+    HandedOverLease lease() {
+        long nowNanos = System.nanoTime();
+        long remainingNanos = node.loop().leaseRemainingNanos();
+        return remainingNanos == 0
+                ? null
+                : HandedOverLease.of(
+                        settings.timing(), remainingNanos, node.loop().fenceGraceNanos(), nowNanos);
     }
 
     private Function<URI, Reply> metricsRoutes() {

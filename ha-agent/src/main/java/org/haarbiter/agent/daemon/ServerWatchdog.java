@@ -16,6 +16,7 @@ import java.util.function.Supplier;
 import org.haarbiter.agent.daemon.WatchdogConnection.Hello;
 import org.haarbiter.agent.process.HostLock;
 import org.haarbiter.agent.process.ServerProcess;
+import org.haarbiter.common.settings.Timing;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -107,10 +108,7 @@ final class ServerWatchdog {
         String failure;
         try (WatchdogConnection connection = agent.connection();
                 ServerProcess process = agent.process()) {
-            failure = awaitFailure(
-                    connection,
-                    process,
-                    WatchdogConnection.timeoutMillis(agent.settings().timing()));
+            failure = awaitFailure(connection, process, agent.settings().timing());
         }
         if (failure == null) {
             LOG.info("the agent (pid {}) stopped gracefully; leaving the server unchanged", agent.pid());
@@ -131,7 +129,7 @@ final class ServerWatchdog {
 
     /** Answers pings, and kills an agent that sends none. Returns what happened; null after a graceful stop. */
     private static @Nullable String awaitFailure(
-            WatchdogConnection connection, @Nullable ServerProcess process, long timeoutMillis) {
+            WatchdogConnection connection, @Nullable ServerProcess process, Timing timing) {
         long waitMillis = START_TIMEOUT_MILLIS;
         try {
             for (String line = connection.readLine(waitMillis); line != null; line = connection.readLine(waitMillis)) {
@@ -139,9 +137,9 @@ final class ServerWatchdog {
                     return null;
                 }
                 connection.send(WatchdogConnection.PING);
-                waitMillis = line.equals(WatchdogConnection.RELAXED_PING)
-                        ? Math.max(timeoutMillis, ServiceManager.RELAXED_WATCHDOG_MILLIS)
-                        : timeoutMillis;
+                waitMillis = Math.max(
+                        WatchdogConnection.timeoutMillis(timing),
+                        WatchdogTimeout.ofPing(line).minMillis(timing));
             }
         } catch (IOException e) {
             return "exited abnormally";

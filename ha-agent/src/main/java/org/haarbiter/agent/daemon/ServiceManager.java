@@ -3,10 +3,9 @@ package org.haarbiter.agent.daemon;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
-import java.util.HashSet;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
@@ -28,12 +27,6 @@ final class ServiceManager {
     static final String UNIT_VARIABLE = "HA_AGENT_UNIT";
 
     private static final Logger LOG = LoggerFactory.getLogger(ServiceManager.class);
-
-    /**
-     * The watchdog timeout while no server may need a fence, in ms. A kill would then protect nothing, and on an overloaded host the next
-     * agent would need even more CPU time to start.
-     */
-    static final long RELAXED_WATCHDOG_MILLIS = 30_000;
 
     private static final long QUERY_INTERVAL_NANOS = TimeUnit.MINUTES.toNanos(1);
     private static final int QUERY_TIMEOUT_SECONDS = 10;
@@ -57,8 +50,8 @@ final class ServiceManager {
     private volatile @Nullable Protection unitProtection;
     private volatile boolean ready;
 
-    /** The servers that may need a fence. Guarded by {@code this}. */
-    private final Set<Object> guardedServers = new HashSet<>();
+    /** The watchdog timeout of each server's agent, in ms. Guarded by {@code this}. */
+    private final Map<Object, Long> timeouts = new HashMap<>();
 
     private ServiceManager(SystemdNotifier notifier, String unit, long pid, Path settings) {
         this.notifier = notifier;
@@ -115,17 +108,18 @@ final class ServiceManager {
     }
 
     /**
-     * Sets whether a server may need a fence. The unit's WatchdogSec applies while any does.
+     * Sets the watchdog timeout of a server's agent. The shortest applies, but at least the unit's WatchdogSec.
      *
      * @param server identifies the server across its successive agents
+     * @param millis null if the server has no agent any more
      */
-    synchronized void setMayNeedFence(Object server, boolean mayNeedFence, long nowNanos) {
-        if (mayNeedFence) {
-            guardedServers.add(server);
-        } else {
-            guardedServers.remove(server);
+    synchronized void setTimeout(Object server, @Nullable Long millis, long nowNanos) {
+        timeouts.compute(server, (key, old) -> millis);
+        long shortest = WatchdogTimeout.STARTING_MILLIS;
+        for (long timeout : timeouts.values()) {
+            shortest = Math.min(shortest, timeout);
         }
-        notifier.extendWatchdog(guardedServers.isEmpty() ? RELAXED_WATCHDOG_MILLIS : 0, nowNanos);
+        notifier.extendWatchdog(shortest, nowNanos);
     }
 
     /** Records that the monitored thread has made progress. Never blocks. */

@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
 import org.haarbiter.agent.core.AgentCore;
 import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.EngineException;
@@ -56,6 +57,15 @@ final class StopHook {
      * @return false if the server must be fenced and may still accept writes
      */
     static boolean fence(AgentSettings settings, Engine engine, Duration timeout) {
+        return fence(settings, engine, timeout, null, () -> false);
+    }
+
+    private static boolean fence(
+            AgentSettings settings,
+            Engine engine,
+            Duration timeout,
+            @Nullable HandedOverLease lease,
+            BooleanSupplier agentStarted) {
         if (!EpochFile.exists(settings.stateDirectory()) && !isMarkedAsAdopted(settings, engine)) {
             LOG.info("leaving the server unchanged: its member was never adopted");
             return true;
@@ -67,10 +77,14 @@ final class StopHook {
                 MarkerFile.replication(settings.stateDirectory()),
                 Duration.ofMillis(settings.timing().probeTimeoutMillis()),
                 Duration.ofMillis(settings.timing().fenceBudgetMillis()),
-                timeout);
-        VirtualIpHolder.removeLeftovers(settings);
-        if (safe) {
-            ReplyGateHolder.removeLeftover(settings.identity().address());
+                timeout,
+                lease,
+                agentStarted);
+        if (!agentStarted.getAsBoolean()) {
+            VirtualIpHolder.removeLeftovers(settings);
+            if (safe) {
+                ReplyGateHolder.removeLeftover(settings.identity().address());
+            }
         }
         kills.awaitWritten();
         return safe;
@@ -106,8 +120,13 @@ final class StopHook {
      * Fences the server using a temporary engine, for callers whose process keeps running. The outcome is only logged.
      */
     static void fenceAndClose(AgentSettings settings) {
+        fenceAndClose(settings, null, () -> false);
+    }
+
+    /** The same while the next agent is starting. Once it has, the server is left to it. */
+    static void fenceAndClose(AgentSettings settings, @Nullable HandedOverLease lease, BooleanSupplier agentStarted) {
         try (Engine engine = openEngine(settings)) {
-            fence(settings, engine, TIMEOUT);
+            fence(settings, engine, TIMEOUT, lease, agentStarted);
         }
     }
 
@@ -143,10 +162,18 @@ final class StopHook {
      * @param probeTimeout the timeout for one probe
      * @param fenceTimeout the timeout for one fence attempt
      * @param timeout how long the hook keeps retrying
+     * @param lease the lease that the server is known to have; null for none
+     * @param agentStarted true once another agent enforces the lease
      * @return true if the server is known not to accept writes, or needs no fence
      */
     static boolean fence(
-            Engine engine, MarkerFile replication, Duration probeTimeout, Duration fenceTimeout, Duration timeout) {
+            Engine engine,
+            MarkerFile replication,
+            Duration probeTimeout,
+            Duration fenceTimeout,
+            Duration timeout,
+            @Nullable HandedOverLease lease,
+            BooleanSupplier agentStarted) {
         if (!engine.capabilities().protocol().usesLeases()) {
             LOG.info("leaving the server unchanged: its own cluster elects the primary");
             return true;
@@ -157,6 +184,10 @@ final class StopHook {
         String problem = "";
         while (true) {
             Observation observation = engine.observe(probeTimeout);
+            if (agentStarted.getAsBoolean()) {
+                LOG.info("leaving the server to the agent that has started");
+                return true;
+            }
             if (observation.state() == ServerState.DEAD || observation.state() == ServerState.STARTING) {
                 LOG.info("the server accepts no writes ({}) and starts read-only", observation.detail());
                 return true;
@@ -183,11 +214,7 @@ final class StopHook {
                 return true;
             }
             try {
-                engine.fence(
-                        fenceTimeout,
-                        allowsSlowFence(engine, observation)
-                                ? () -> start + FENCE_GRACE_NANOS - System.nanoTime()
-                                : GracePeriod.NONE);
+                engine.fence(fenceTimeout, grace(allowsSlowFence(engine, observation), lease, start));
                 fenced = true;
             } catch (EngineException e) {
                 fenced = false;
@@ -207,6 +234,13 @@ final class StopHook {
             }
             LockSupport.parkNanos(RETRY_NANOS);
         }
+    }
+
+    private static GracePeriod grace(boolean slow, @Nullable HandedOverLease lease, long startNanos) {
+        long ownNanos = startNanos + (slow ? FENCE_GRACE_NANOS : 0);
+        long endNanos =
+                lease == null ? ownNanos : Math.max(ownNanos, slow ? lease.killWithAcksNanos() : lease.killNanos());
+        return () -> Math.max(0, endNanos - System.nanoTime());
     }
 
     /** A seal or a promotion would have cleared the marker. A fence would disconnect the backup, and the seal start the applier. */

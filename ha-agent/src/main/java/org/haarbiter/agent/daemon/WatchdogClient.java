@@ -40,8 +40,8 @@ final class WatchdogClient {
     private long waitingSinceNanos;
     private boolean pinged;
     private long lastPingNanos;
-    private boolean relaxed;
-    private boolean sentRelaxed;
+    private WatchdogTimeout selected = WatchdogTimeout.SHORT;
+    private WatchdogTimeout sent = WatchdogTimeout.SHORT;
     private boolean closed;
 
     WatchdogClient(AgentSettings settings) {
@@ -167,10 +167,10 @@ final class WatchdogClient {
         }
     }
 
-    /** Sets whether the watchdog may wait for {@link ServiceManager#RELAXED_WATCHDOG_MILLIS}. The end of that is sent at once. */
-    synchronized void setRelaxed(boolean newValue, long nowNanos) {
-        relaxed = newValue;
-        if (connection != null && sentRelaxed && !relaxed) {
+    /** Selects the watchdog's timeout. A change to the short one is sent at once. */
+    synchronized void setTimeout(WatchdogTimeout timeout, long nowNanos) {
+        selected = timeout;
+        if (connection != null && sent != selected && selected == WatchdogTimeout.SHORT) {
             ping(connection, nowNanos);
         }
     }
@@ -179,8 +179,8 @@ final class WatchdogClient {
         if (unanswered++ == 0) {
             waitingSinceNanos = nowNanos;
         }
-        sentRelaxed = relaxed;
-        current.send(relaxed ? WatchdogConnection.RELAXED_PING : WatchdogConnection.PING);
+        sent = selected;
+        current.send(selected.ping);
     }
 
     /** The watchdog's timeout in ms; 0 while there is no connection. */

@@ -23,16 +23,12 @@ import org.slf4j.LoggerFactory;
 
 /**
  * One end of the connection between an agent and {@code ha-agent watchdog}, and the rules that both share. The agent
- * sends a {@link Hello}, then {@link #PING} lines, which the watchdog echoes, and {@link #STOPPED} after a graceful
+ * sends a {@link Hello}, then {@link WatchdogTimeout#ping} lines, which the watchdog answers with {@link #PING}, and {@link #STOPPED} after a graceful
  * stop. Any other line from the watchdog is its reason for rejecting the agent. One thread may read while others write
  * or close.
  */
 final class WatchdogConnection implements AutoCloseable {
-    static final String PING = "ping";
-
-    /** A {@link #PING} from an agent whose server needs no fence. */
-    static final String RELAXED_PING = "relaxed-ping";
-
+    static final String PING = WatchdogTimeout.SHORT.ping;
     static final String STOPPED = "stopped";
 
     private static final Logger LOG = LoggerFactory.getLogger(WatchdogConnection.class);

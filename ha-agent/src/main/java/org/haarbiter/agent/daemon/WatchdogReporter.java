@@ -25,6 +25,9 @@ public final class WatchdogReporter {
      */
     static final int HOOK_MILLIS = 1_000;
 
+    /** An agent has started once its loop has met the short timeout for this long. That outlasts the JVM's warm-up. */
+    private static final long STEADY_NANOS = 5_000_000_000L;
+
     private final ServiceManager unit;
     private final @Nullable WatchdogClient client;
     private final Object server;
@@ -34,14 +37,19 @@ public final class WatchdogReporter {
     private volatile long progressNanos;
 
     /** Null until the agent's loop has run. */
-    private volatile @Nullable Boolean mayNeedFence;
+    private volatile @Nullable WatchdogTimeout timeout;
+
+    // Confined to the agent loop's thread.
+    private long steadySinceNanos;
+    private long selectedNanos;
+    private boolean started;
 
     private volatile ServiceManager.@Nullable Protection logged;
 
     /**
      * Creates the reporter of one agent.
      *
-     * @param server see {@link ServiceManager#setMayNeedFence}
+     * @param server see {@link ServiceManager#setTimeout}
      * @param statusSink receives the status; its owner reports for the entire process
      */
     WatchdogReporter(
@@ -70,25 +78,44 @@ public final class WatchdogReporter {
         }
     }
 
-    /** Selects the watchdog's timeout; see {@link org.haarbiter.agent.core.AgentCore#mayNeedFence}. Call on the agent loop's thread. */
-    void setMayNeedFence(boolean needed, long nowNanos) {
-        if (!Boolean.valueOf(needed).equals(mayNeedFence)) {
-            mayNeedFence = needed;
-            unit.setMayNeedFence(server, needed, nowNanos);
-            if (client != null) {
-                client.setRelaxed(!needed, nowNanos);
+    /**
+     * Selects the watchdog's timeout. Call in each iteration of the agent's loop, on its thread.
+     *
+     * @param mayNeedFence see {@link org.haarbiter.agent.core.AgentCore#mayNeedFence}
+     * @param commitsWait see {@link org.haarbiter.agent.core.AgentCore#commitsWaitForAcks}
+     */
+    void selectTimeout(boolean mayNeedFence, boolean commitsWait, long nowNanos) {
+        if (!started) {
+            // The loop runs at least twice per timeout, unless it is starved.
+            long maxGapNanos = TimeUnit.MILLISECONDS.toNanos(unit.watchdogMillis()) * 3 / 4;
+            if (timeout == null || (maxGapNanos > 0 && nowNanos - selectedNanos > maxGapNanos)) {
+                steadySinceNanos = nowNanos;
             }
+            selectedNanos = nowNanos;
+            started = nowNanos - steadySinceNanos >= STEADY_NANOS;
+        }
+        WatchdogTimeout selected = started ? WatchdogTimeout.RELAXED : WatchdogTimeout.STARTING;
+        if (mayNeedFence && (started || !commitsWait)) {
+            selected = WatchdogTimeout.SHORT;
+        }
+        if (selected != timeout) {
+            unit.setTimeout(server, selected.minMillis(timing), nowNanos);
+            if (client != null) {
+                client.setTimeout(selected, nowNanos);
+            }
+            timeout = selected;
         }
     }
 
-    /** True if the server was last known to depend on this agent for a fence. */
-    boolean mayNeedFence() {
-        return Boolean.TRUE.equals(mayNeedFence);
+    /** See {@link WatchdogTimeout#minMillis}. */
+    long minTimeoutMillis() {
+        WatchdogTimeout selected = timeout;
+        return (selected == null ? WatchdogTimeout.STARTING : selected).minMillis(timing);
     }
 
-    /** True while systemd has not received the short timeout. Writes must not be enabled meanwhile. */
-    boolean isRelaxed() {
-        return unit.notifier().isWatchdogExtended();
+    /** True while the short timeout is needed, but systemd has not received it. Writes must not be enabled meanwhile. */
+    boolean isShortTimeoutPending() {
+        return timeout == WatchdogTimeout.SHORT && unit.notifier().isWatchdogExtended();
     }
 
     /** Records that the agent loop has made progress. */

@@ -69,6 +69,11 @@ class AgentSupervisorTest {
         assertThat(observer.observe(TIMEOUT).writable()).isTrue();
 
         new EpochFile(directory).write(new EpochStamp(-2, 1, 1, -1, "db-1"));
+        StopHook.fenceAndClose(settings, null, () -> true);
+        assertThat(observer.observe(TIMEOUT).writable())
+                .as("writable under an agent that has started")
+                .isTrue();
+
         StopHook.fenceAndClose(settings);
         assertThat(observer.observe(TIMEOUT).writable()).isFalse();
     }
@@ -182,8 +187,21 @@ class AgentSupervisorTest {
                 Objects.requireNonNull(supervisor.desired()).fingerprint.equals("port 17412") && isListening(17_412));
 
         assertThat(engines).as("engines opened").hasValue(1);
+
+        // A touch replaces the agent.
+        supervisor.setDesired(new AgentSupervisor.Version(withMetrics.apply(17_412).settings, "touched"));
+        await(() -> engines.get() == 2 && supervisor.isReady());
         supervisor.setDesired(null);
         supervisor.terminated().get();
+    }
+
+    @Test
+    void nextAgentMayUseTheLeaseAndHalfOfTheGracePeriod() {
+        Timing timing = Timing.Profile.NORMAL.timing();
+        assertThat(HandedOverLease.of(timing, 2_400_000_000L, 0, 0))
+                .isEqualTo(new HandedOverLease(2_400_000_000L, 2_800_000_000L, 2_800_000_000L));
+        assertThat(HandedOverLease.of(timing, 2_400_000_000L, 3_000_000_000L, 0))
+                .isEqualTo(new HandedOverLease(3_900_000_000L, 2_800_000_000L, 5_900_000_000L));
     }
 
     private static boolean isListening(int port) {

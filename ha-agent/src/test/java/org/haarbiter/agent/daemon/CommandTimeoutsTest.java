@@ -13,7 +13,7 @@ class CommandTimeoutsTest {
 
     @Test
     void growsOnlyWhileStepTimesOut() {
-        for (int seconds : new int[] {6, 12, 12}) {
+        for (int seconds : new int[] {6, 6}) {
             timeouts.onFinished(Kind.PROMOTE, true, timeouts.of(Kind.PROMOTE));
             assertThat(timeouts.of(Kind.PROMOTE)).hasSeconds(seconds);
         }
@@ -24,7 +24,9 @@ class CommandTimeoutsTest {
     }
 
     @Test
-    void drainKeepsItsTimeout() {
+    void drainAndFollowKeepTheirTimeout() {
+        timeouts.onFinished(Kind.FOLLOW, true, BASE);
+        assertThat(timeouts.of(Kind.FOLLOW)).isEqualTo(BASE);
         timeouts.onFinished(Kind.DRAIN, true, BASE);
         assertThat(timeouts.of(Kind.DRAIN)).isEqualTo(BASE);
     }

@@ -36,12 +36,19 @@ class LeaseHandoverFileTest {
         LeaseHandoverFile lease = new LeaseHandoverFile(directory);
         lease.write(-1, 5);
         assertThat(lease.consume(LEASE).remainingNanos()).isNegative();
-        lease.write(LEASE * 1_000, 5);
+        new LeaseHandoverFile(directory, () -> Long.MAX_VALUE / 2).write(LEASE, 5);
         assertThat(lease.consume(LEASE).remainingNanos()).isZero();
         Files.writeString(directory.resolve("lease-handover"), "12");
-        assertThat(lease.consume(LEASE).remainingNanos()).isNegative();
+        assertThat(lease.consume(LEASE).remainingNanos()).isZero();
         Files.writeString(directory.resolve("lease-handover"), "");
         assertThat(lease.consume(LEASE).remainingNanos()).isZero();
         assertThat(directory).isEmptyDirectory();
+    }
+
+    @Test
+    void agentWithShorterLeaseInheritsAWholeOne() throws Exception {
+        LeaseHandoverFile lease = new LeaseHandoverFile(directory, () -> 7_000_000_000L);
+        lease.write(LEASE, 5);
+        assertThat(lease.consume(LEASE / 3)).isEqualTo(new LeaseHandoverFile.Handover(LEASE / 3, 5));
     }
 }

@@ -129,7 +129,7 @@ class ServerWatchdogTest {
     void sparesSilentAgentWhoseServerNeedsNoFence() throws Exception {
         watchdog.start();
         try (WatchdogConnection connection = connect("", settings)) {
-            connection.send(WatchdogConnection.RELAXED_PING);
+            connection.send(WatchdogTimeout.STARTING.ping);
             assertThat(connection.readLine(WAIT_MILLIS)).isEqualTo(WatchdogConnection.PING);
             assertThat(connection.readLine(WatchdogConnection.timeoutMillis(settings.timing()) + 500))
                     .isNull();

@@ -34,7 +34,8 @@ class StopHookTest {
     }
 
     private boolean runHook(MemoryEngine engine) {
-        return StopHook.fence(engine, MarkerFile.replication(stateDirectory), TIMEOUT, TIMEOUT, TIMEOUT);
+        return StopHook.fence(
+                engine, MarkerFile.replication(stateDirectory), TIMEOUT, TIMEOUT, TIMEOUT, null, () -> false);
     }
 
     /** The next agent would otherwise take the seal for an operator's stop. */

@@ -8,6 +8,7 @@ import org.haarbiter.common.model.WatchdogStatus;
 import org.haarbiter.common.settings.Timing;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 /** Tests how the agent detects and reports a watchdog. */
 class WatchdogReporterTest {
@@ -82,5 +83,32 @@ class WatchdogReporterTest {
                     .as(result)
                     .isFalse();
         }
+    }
+
+    @Test
+    void agentHasLongTimeoutUntilItsLoopRunsSteadily(@TempDir Path directory) {
+        ServiceManager unit = ServiceManager.of(
+                Map.of("NOTIFY_SOCKET", directory.resolve("notify").toString(), "WATCHDOG_USEC", "1000000"),
+                1,
+                directory);
+        WatchdogReporter reporter = new WatchdogReporter(unit, null, this, NORMAL, status -> {});
+        long nanos = 0;
+
+        reporter.selectTimeout(true, false, nanos);
+        assertThat(reporter.minTimeoutMillis()).as("a primary without acks").isZero();
+        for (int second = 0; second < 60; second++) {
+            nanos += 1_000_000_000;
+            reporter.selectTimeout(true, true, nanos);
+        }
+        assertThat(reporter.minTimeoutMillis())
+                .as("a starved primary with acks")
+                .isEqualTo(30_000);
+        for (int beat = 0; beat < 20; beat++) {
+            nanos += 250_000_000;
+            reporter.selectTimeout(true, true, nanos);
+        }
+        assertThat(reporter.minTimeoutMillis()).as("a started primary").isZero();
+        reporter.selectTimeout(false, false, nanos);
+        assertThat(reporter.minTimeoutMillis()).as("a started replica").isEqualTo(6_000);
     }
 }

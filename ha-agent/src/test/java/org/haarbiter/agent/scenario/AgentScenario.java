@@ -48,7 +48,7 @@ final class AgentScenario {
     private static final String VERBS =
             "agent, probe, heartbeat, response, wait, stall, suspend, done, done-with, position, failed, exited,"
                     + " persisted, marker, renewed, peer-request, request-peer-lease, peer-response, stop, health,"
-                    + " grace-period, watchdog, check-lease, source-moved";
+                    + " grace-period, watchdog, check-lease, source-moved, start-confirmed, reload, command-failure";
 
     private static final MemberIdentity IDENTITY =
             new MemberIdentity("shop", "db1", "north", ScenarioServer.address("db1"), new HostPort("db1", 7401), true);
@@ -124,6 +124,11 @@ final class AgentScenario {
                 MemberReport report = agent.report(HostStatus.NONE);
                 print("reports received " + report.received() + ", required acks " + report.requiredAcks());
             }
+            case "start-confirmed" -> {
+                line.requireAtMost(0);
+                print("start confirmed: "
+                        + (agent.report(HostStatus.NONE).data().unconfirmedStart() ? "no" : "yes"));
+            }
             case "failed" -> {
                 String problem = line.argument(1, "problem").replace('_', ' ');
                 line.requireAtMost(2);
@@ -162,6 +167,19 @@ final class AgentScenario {
                 stop(agent);
                 return;
             }
+            case "reload" -> {
+                line.requireAtMost(1);
+                if (agent.prepareHandover(line.yesOrNo(line.argument(0, "connected"), "connected"), nowNanos)) {
+                    stop(agent);
+                    return;
+                }
+                print("the reload waits");
+            }
+            case "command-failure" -> {
+                line.requireAtMost(0);
+                print("command failure: '"
+                        + agent.report(HostStatus.NONE).agentStatus().commandFailure() + "'");
+            }
             case "health" -> {
                 line.requireAtMost(0);
                 printHealth(agent);
@@ -172,7 +190,8 @@ final class AgentScenario {
             }
             case "watchdog" -> {
                 line.requireAtMost(0);
-                print("watchdog timeout: " + (agent.mayNeedFence() ? "short" : "long"));
+                print("watchdog timeout: " + (agent.mayNeedFence() ? "short" : "long")
+                        + (agent.mayNeedFence() && agent.commitsWaitForAcks() ? ", unless the agent is starting" : ""));
             }
             case "check-lease" -> {
                 line.requireAtMost(1);

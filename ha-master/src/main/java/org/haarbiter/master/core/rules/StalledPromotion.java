@@ -32,10 +32,12 @@ final class StalledPromotion {
         }
         List<Problem> blockers = candidate.report().checks().blockers();
         long stalledNanos = snapshot.stalledNanos();
-        // With nothing left to apply, no other member would have less to do.
-        boolean applied = candidate.applied().covers(group.parsedMinPosition());
+        // With nothing left to apply, no other member would have less to do. But a server that rejects the promotion is
+        // not slow.
+        boolean slow = candidate.applied().covers(group.parsedMinPosition())
+                && candidate.report().agentStatus().commandFailure().isEmpty();
         long graceNanos =
-                blockers.isEmpty() ? GRACE_NANOS * SwitchTimeouts.factor(snapshot, applied) : BLOCKED_GRACE_NANOS;
+                blockers.isEmpty() ? GRACE_NANOS * SwitchTimeouts.factor(snapshot, slow) : BLOCKED_GRACE_NANOS;
         if (stalledNanos < graceNanos) {
             return new Block(message);
         }

@@ -258,6 +258,8 @@ class VirtualIpIT {
                                             .distinct()
                                             .count()
                                     == 2);
+            // An agent that has just started has a timeout that outlasts the addresses.
+            Thread.sleep(TestClusterSpec.LONG_LEASE_MILLIS);
             cluster().agent(primary.name()).freeze();
             Polling.await("the watchdog to remove both addresses", TIMEOUT)
                     .until(() -> Files.readString(log).contains("removed the virtual IP fd77::250"));

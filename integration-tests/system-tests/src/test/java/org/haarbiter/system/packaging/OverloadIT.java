@@ -63,7 +63,7 @@ class OverloadIT {
 
     @Test
     @Order(1)
-    void reloadKeepsPrimary() throws Exception {
+    void reloadKeepsPrimaryWritable() throws Exception {
         GroupView before = cluster.recover(TIMEOUT);
         String primary = before.primary();
         int logged = log(primary).length();
@@ -74,12 +74,16 @@ class OverloadIT {
             awaitWrites(1);
             assertThat(log(primary).substring(logged)).doesNotContain("is up", "step: fence", "no agent started");
 
-            reload(primary, text -> text.replace("eviction-millis: 1000", "eviction-millis: 1001"), "is up");
+            for (String millis : List.of("1001", "1002", "1003")) {
+                reload(
+                        primary,
+                        text -> text.replaceFirst("eviction-millis: \\d+", "eviction-millis: " + millis),
+                        "is up");
+            }
             awaitWrites(4);
         }
 
-        // A new agent that starts too slowly may fence the server for a moment, but causes no kill and no switch.
-        assertThat(cluster.database(primary).isAlive()).isTrue();
+        assertThat(log(primary).substring(logged)).doesNotContain("step: fence", "fencing", "no agent started");
         assertThat(cluster.recover(TIMEOUT).epoch()).isEqualTo(before.epoch());
     }
 
@@ -127,6 +131,8 @@ class OverloadIT {
         int logged = log(replica).length();
         cluster.agent(replica).start();
         awaitLogged(replica, logged, "step Follow done");
+        // Its warm-up would use up the next test's quota, and a candidate that shows no sign of life is replaced.
+        awaitWrites(8);
     }
 
     @Test

@@ -1,0 +1,39 @@
+package org.haarbiter.agent.daemon;
+
+import org.haarbiter.common.model.Leases;
+import org.haarbiter.common.settings.Timing;
+
+/** How long a watchdog tolerates an agent that makes no progress. */
+enum WatchdogTimeout {
+    /** The server may need a fence. */
+    SHORT("ping"),
+
+    /** The server is read-only. The leader still expects the agent to seal it, and drops a silent sync replica after twice this time. */
+    RELAXED("relaxed-ping"),
+
+    /** The agent is starting, and no write depends on its fence. On an overloaded host the next agent would need even more CPU time. */
+    STARTING("starting-ping");
+
+    static final long STARTING_MILLIS = 30_000;
+
+    /** The keep-alive that selects this timeout in {@code ha-agent watchdog}. */
+    final String ping;
+
+    WatchdogTimeout(String ping) {
+        this.ping = ping;
+    }
+
+    /** The timeout that a keep-alive selects. */
+    static WatchdogTimeout ofPing(String line) {
+        return line.equals(STARTING.ping) ? STARTING : line.equals(RELAXED.ping) ? RELAXED : SHORT;
+    }
+
+    /** The time in ms to which the watchdog's own timeout is raised; 0 for no change. */
+    long minMillis(Timing timing) {
+        return switch (this) {
+            case SHORT -> 0;
+            case RELAXED -> Math.min(STARTING_MILLIS, Leases.ackLeaseMillis(timing.leaseMillis()));
+            case STARTING -> STARTING_MILLIS;
+        };
+    }
+}
