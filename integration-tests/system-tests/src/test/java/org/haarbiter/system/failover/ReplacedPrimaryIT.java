@@ -156,10 +156,10 @@ class ReplacedPrimaryIT {
     /** The errant transactions are in two logs. The group has only row 1. */
     private static void rebuildWithErrantTransactions(TestCluster cluster) throws Exception {
         SqlServer primary = awaitRecovered(cluster);
-        // As on a default installation, an anonymous account intercepts the replication account's local logins.
+        // Like the anonymous account of a default installation, this one intercepts the replication account's local logins.
         primary.executeAsRoot(
                 "SET sql_log_bin=0",
-                "CREATE USER ''@'" + primary.address().host() + "'",
+                "CREATE USER repl@'" + primary.address().host() + "'",
                 "GRANT REPLICATION SLAVE ON *.* TO ha_agent");
         cluster.servers().setIsolated(primary.name(), true);
         primary.executeAsRoot(
