@@ -156,7 +156,8 @@ class ReplacedPrimaryIT {
     /** The errant transactions are in two logs. The group has only row 1. */
     private static void rebuildWithErrantTransactions(TestCluster cluster) throws Exception {
         SqlServer primary = awaitRecovered(cluster);
-        // Like the anonymous account of a default installation, this one intercepts the replication account's local logins.
+        // Like the anonymous account of a default installation, this one intercepts the replication account's local
+        // logins.
         primary.executeAsRoot(
                 "SET sql_log_bin=0",
                 "CREATE USER repl@'" + primary.address().host() + "'",
