@@ -695,8 +695,8 @@ final class MutantCatalog {
             mutant(
                     "the leader does not wait for a granted peer lease to expire",
                     master("observed/GroupSnapshot"),
-                    "&& !lastReport.report().peerLeaseStatus().leaseGranted();",
-                    "&& lastReport.report() != null;",
+                    "&& !lastReport.report().peerLeaseStatus().leaseGranted()) {",
+                    "&& lastReport.report() != null) {",
                     12_000));
 
     /**
