@@ -111,10 +111,7 @@ public final class DiskCanary implements AutoCloseable {
         return persistent != null ? persistent : new DiskFailure(DiskFailure.Kind.REJECTS_WRITES, error);
     }
 
-    /**
-     * The failure if the latest writes have all found the disk failed or read-only; otherwise null. Unlike {@link #failure}, this needs other
-     * evidence, because the directory may always have been read-only in the agent's sandbox.
-     */
+    /** The failure if the latest writes have all found the disk failed or read-only; otherwise null. */
     public @Nullable DiskFailure persistentError() {
         return persistentError;
     }
@@ -171,10 +168,14 @@ public final class DiskCanary implements AutoCloseable {
                 unavailable = notMonitoredProblem(e.toString());
             } catch (IOException e) {
                 String error = "the disk of " + directory + " failed a write of 4 KiB: " + e.getMessage();
-                failedDisk = DiskErrors.isFailedDisk(e) ? new DiskFailure(DiskFailure.Kind.FAILED, error) : null;
-                if (everSucceeded) {
+                // The disk may have failed before this agent started.
+                if (DiskErrors.isFailedDisk(e) && (everSucceeded || !DiskErrors.isCausedBySandbox(e, directory))) {
+                    failedDisk = new DiskFailure(DiskFailure.Kind.FAILED, error);
+                }
+                if (everSucceeded || failedDisk != null) {
                     writeError = error;
                 } else {
+                    writeError = null;
                     unavailable = notMonitoredProblem(String.valueOf(e.getMessage()));
                 }
             }

@@ -9,6 +9,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.function.BooleanSupplier;
+import org.haarbiter.agent.process.DiskErrors;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.jspecify.annotations.Nullable;
@@ -65,11 +66,12 @@ public final class SecondaryDiskMonitor implements AutoCloseable {
 
     private boolean isOnOtherDisk(Path directory) {
         try {
-            return Files.isDirectory(directory)
-                    && !Files.getAttribute(directory, "unix:dev").equals(Files.getAttribute(dataDirectory, "unix:dev"));
+            return !Files.getAttribute(directory, "unix:dev").equals(Files.getAttribute(dataDirectory, "unix:dev"))
+                    && Files.isDirectory(directory);
         } catch (IOException | UnsupportedOperationException e) {
             LOG.debug("cannot determine the disk of {}", directory, e);
-            return false;
+            // XFS fails even this call once it has shut down.
+            return e instanceof IOException error && DiskErrors.isFailedDisk(error);
         }
     }
 
