@@ -151,6 +151,7 @@ final class RedisClusterProbe extends RedisServerProbe {
         }
 
         List<Problem> problems = problems(server, clusterUp, config);
+        Stream.ofNullable(diskProblem(info.persistence())).forEach(problems::add);
         ClusterNodes.OwnSlots slots = ClusterNodes.ownSlots(nodes);
         if (shard != null && slots != null) {
             Stream.ofNullable(openSlots.onResponse(shard, slots, nodesFile(config), now))
@@ -239,6 +240,16 @@ final class RedisClusterProbe extends RedisServerProbe {
             problems.add(killProblem);
         }
         return problems;
+    }
+
+    /** The problem of a node that cannot write its append-only file, and still responds; otherwise null. */
+    static @Nullable Problem diskProblem(ServerInfo.Persistence persistence) {
+        return persistence.aofEnabled() && persistence.aofFailed()
+                ? Problem.critical(
+                        ProblemCode.SERVER_REJECTS_CLIENTS,
+                        "The node rejects writes (MISCONF), because it cannot write its append-only file. It is not replaced automatically.",
+                        "Free space on its disk. If the disk has failed, run 'hactl switchover' or stop the server.")
+                : null;
     }
 
     /** The problem of a node without an append-only file; null if it has one. Snapshots are not enough. */

@@ -13,4 +13,12 @@ class RedisClusterProbeTest {
         assertThat(RedisClusterProbe.persistenceBlocker(Map.of("appendonly", "yes", "save", "")))
                 .isNull();
     }
+
+    @Test
+    void failedWriteToTheAppendOnlyFileIsReported() {
+        assertThat(RedisClusterProbe.diskProblem(new ServerInfo.Persistence(false, false, true, false, true, 0, 0)))
+                .isNotNull();
+        assertThat(RedisClusterProbe.diskProblem(new ServerInfo.Persistence(false, false, true, false, false, 0, 0)))
+                .isNull();
+    }
 }
