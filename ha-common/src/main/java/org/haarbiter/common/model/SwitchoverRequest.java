@@ -9,5 +9,10 @@ public enum SwitchoverRequest {
     /** The agent is stopping without a restart, and its virtual IP addresses would expire. */
     AGENT_STOP,
     /** The host cannot serve clients at its virtual IP addresses, and has been unable to for some seconds. */
-    VIRTUAL_IP_UNAVAILABLE
+    VIRTUAL_IP_UNAVAILABLE;
+
+    /** True if a stop is waiting, for a few seconds only. */
+    public boolean isStop() {
+        return this == SERVER_STOP || this == AGENT_STOP;
+    }
 }

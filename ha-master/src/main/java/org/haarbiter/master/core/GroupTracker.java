@@ -367,6 +367,12 @@ final class GroupTracker {
         }
         observedPrimary = group == null ? observedPrimary.after(latest, reports.values()) : ObservedPrimary.NONE;
         if (group != null && member.equals(group.primary())) {
+            if (previous != null
+                    && !previous.report().agentStatus().switchoverRequest().isStop()
+                    && latest.report().agentStatus().switchoverRequest().isStop()) {
+                // A stop cannot wait for the retry delay of an earlier switchover.
+                abortedNanos = Long.MIN_VALUE;
+            }
             writeAvailability.onPrimaryReport(latest);
             confirmLogByPrimary(group);
             if (!latest.wasRestarted(group)) {

@@ -1,6 +1,9 @@
 package org.haarbiter.master.core.rules;
 
+import java.util.List;
 import java.util.function.Predicate;
+import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.SwitchoverRequest;
 import org.haarbiter.master.core.observed.EligibilityCheck;
 import org.haarbiter.master.core.observed.GroupSnapshot;
@@ -22,7 +25,7 @@ final class RequestedSwitchoverRule {
 
     static Verdict check(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
-        ReceivedReport primary = snapshot.healthyPrimary();
+        ReceivedReport primary = writablePrimary(snapshot);
         SwitchoverRequest request = primary == null ? SwitchoverRequest.NONE : requestOf(primary);
         if (request == SwitchoverRequest.NONE || !(group.phase() instanceof Phase.Steady)) {
             return new Skip("no healthy primary requests a switchover");
@@ -38,18 +41,58 @@ final class RequestedSwitchoverRule {
             return new Skip(cause + "; " + retryDelay);
         }
         ReceivedReport candidate =
-                bestReplica(snapshot, replica -> CandidateRanking.hasVirtualIpsOfPrimary(snapshot, replica));
+                candidate(snapshot, replica -> CandidateRanking.hasVirtualIpsOfPrimary(snapshot, replica));
         if (candidate == null && request == SwitchoverRequest.SERVER_STOP) {
             // The failover after the stop would promote such a member too.
-            candidate = bestReplica(snapshot, replica -> true);
+            candidate = candidate(snapshot, replica -> true);
         }
         if (candidate == null) {
-            return new Skip(cause + "; but no replica could take over" + EligibilityCheck.describeIneligible(snapshot));
+            List<ReceivedReport> replicas = snapshot.runningReplicas();
+            return new Skip(cause
+                    + (!replicas.isEmpty() && replicas.stream().allMatch(replica -> isCutOff(snapshot, replica))
+                            ? "; but no replica can connect to it, so a switchover is impossible (repair its network, or run 'hactl failover "
+                                    + group.name() + " --accept-data-loss --reason ...')"
+                            : "; but no replica could take over" + EligibilityCheck.describeIneligible(snapshot)));
         }
         CommandOutcome outcome = SwitchoverInitiator.prepare(snapshot, candidate, "rule SWITCHOVER_REQUESTED", cause);
         return outcome.entry() instanceof PreparationStarted started
                 ? new Fire(started.withTrigger(Trigger.AGENT_REQUEST), cause)
                 : new Skip(cause + "; but " + outcome.message());
+    }
+
+    /** Includes a primary that rejects clients, which is a usual reason for a restart. Its agent can still drain it. */
+    private static @Nullable ReceivedReport writablePrimary(GroupSnapshot snapshot) {
+        Group group = snapshot.adopted();
+        ReceivedReport primary = snapshot.reportOf(group.primary());
+        return primary != null
+                        && snapshot.isInState(ServerState.REJECTING, group.primary())
+                        && primary.report().writableEpoch() == group.epoch()
+                ? primary
+                : snapshot.healthyPrimary();
+    }
+
+    /** A stop has time for only one attempt, so a replica that is ready now outranks a preferred one. */
+    private static @Nullable ReceivedReport candidate(GroupSnapshot snapshot, Predicate<ReceivedReport> filter) {
+        Predicate<ReceivedReport> accepted = filter.and(replica ->
+                SwitchoverInitiator.prepare(snapshot, replica, "", "").entry() != null);
+        Predicate<ReceivedReport> ready =
+                accepted.and(replica -> replica.report().lagMillis() <= CatchUpRules.MAX_LAG_MILLIS);
+        // The last filter finds a replica whose rejection can be reported.
+        for (Predicate<ReceivedReport> each : List.of(ready, accepted, filter)) {
+            ReceivedReport best = bestReplica(snapshot, each);
+            if (best != null) {
+                return best;
+            }
+        }
+        return null;
+    }
+
+    /** Redis shows its link as up for a minute after a partition, but a drain could never complete. */
+    private static boolean isCutOff(GroupSnapshot snapshot, ReceivedReport replica) {
+        MemberReport report = replica.report();
+        return IsolationCheck.isCutOff(snapshot, report.member())
+                && (!report.receiving()
+                        || report.sourceLastSeenMillis() >= snapshot.settings().heartbeatTimeoutMillis());
     }
 
     private static @Nullable ReceivedReport bestReplica(GroupSnapshot snapshot, Predicate<ReceivedReport> filter) {
@@ -58,6 +101,7 @@ final class RequestedSwitchoverRule {
             return replica != null
                     && requestOf(replica) == SwitchoverRequest.NONE
                     && EligibilityCheck.policyExclusion(snapshot, member) == null
+                    && !isCutOff(snapshot, replica)
                     && filter.test(replica);
         });
     }
