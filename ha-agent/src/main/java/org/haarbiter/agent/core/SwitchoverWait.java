@@ -4,6 +4,7 @@ import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.RoleGoal;
 import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.SwitchoverRequest;
 import org.haarbiter.common.model.TargetRole;
 import org.jspecify.annotations.Nullable;
 
@@ -17,12 +18,15 @@ public final class SwitchoverWait {
     public enum Outcome {
         /** The server is not a running primary. */
         NOT_NEEDED,
-        /** Another member has been selected. */
+        /** The member replicates from a new primary. */
         SWITCHED,
+        /** The member is no longer the primary, and is not a replica yet. */
+        FENCED,
         /** The member is still the primary. */
         TIMED_OUT
     }
 
+    private final SwitchoverRequest stop;
     private final long idleNanos;
     private final long deadlineNanos;
     private long idleDeadlineNanos;
@@ -31,11 +35,12 @@ public final class SwitchoverWait {
     /**
      * Starts a wait.
      *
-     * @param idleMillis the timeout while no switchover is in progress: for its start, and for the return as a replica. The leader sends no
-     *     rejection, because its reason may pass, as when the only candidate has just been restarted
+     * @param idleMillis the timeout while no switchover is in progress: for its start, and for the return of a stopping server
+     *     as a replica. The leader sends no rejection, because its reason may pass, as when the only candidate has just been restarted
      * @param maxMillis the timeout for the entire wait
      */
-    public SwitchoverWait(long idleMillis, long maxMillis, long nowNanos) {
+    public SwitchoverWait(SwitchoverRequest stop, long idleMillis, long maxMillis, long nowNanos) {
+        this.stop = stop;
         this.idleNanos = AgentTimeouts.nanos(idleMillis);
         this.deadlineNanos = nowNanos + AgentTimeouts.nanos(maxMillis);
         this.idleDeadlineNanos = nowNanos + idleNanos;
@@ -56,7 +61,9 @@ public final class SwitchoverWait {
         if (!wasPrimary) {
             return Outcome.NOT_NEEDED;
         }
+        // Without its agent the server would keep running, but never acknowledge the new primary's commits.
         if (drained
+                || (!primary && stop == SwitchoverRequest.AGENT_STOP)
                 || (goal != null && goal.target() instanceof RoleGoal.Primary target && target.switchoverStarted())) {
             idleDeadlineNanos = nowNanos + idleNanos;
         }
@@ -64,6 +71,9 @@ public final class SwitchoverWait {
         if (primary) {
             return timedOut ? Outcome.TIMED_OUT : null;
         }
-        return timedOut || report.receiving() ? Outcome.SWITCHED : null;
+        if (report.receiving()) {
+            return Outcome.SWITCHED;
+        }
+        return timedOut ? Outcome.FENCED : null;
     }
 }

@@ -21,6 +21,7 @@ import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.haarbiter.agent.core.AgentCore;
 import org.haarbiter.agent.core.AgentTimeouts;
+import org.haarbiter.agent.core.AnnouncedStop;
 import org.haarbiter.agent.core.HostStatus;
 import org.haarbiter.agent.core.MemberIdentity;
 import org.haarbiter.agent.core.SwitchoverWait;
@@ -99,6 +100,7 @@ public final class AgentNode implements AutoCloseable {
     private final int heartbeatIntervalMillis;
     private final int switchoverIdleMillis;
     private final Queue<SwitchoverRequest> plannedStops = new ConcurrentLinkedQueue<>();
+    private volatile @Nullable AnnouncedStop announcedStop;
     private final LeaseHandoverFile leaseHandover;
     private final MarkerFile completenessFile;
     private final MarkerFile replicationFile;
@@ -549,16 +551,20 @@ public final class AgentNode implements AutoCloseable {
                 usageSampler.usage(),
                 preparation.status(server.instance()),
                 virtualIps == null ? VirtualIpStatus.NONE : virtualIps.status(),
-                switchoverRequest(),
+                switchoverRequest(server),
                 connectivityChecker.connectivityFailures(),
                 blockers,
                 problems);
     }
 
-    private SwitchoverRequest switchoverRequest() {
+    private SwitchoverRequest switchoverRequest(Observation server) {
         SwitchoverRequest stop = plannedStops.peek();
         if (stop != null) {
             return stop;
+        }
+        AnnouncedStop announced = announcedStop;
+        if (announced != null && announced.isInProgress(server.instance(), Ticker.SYSTEM.nanos())) {
+            return SwitchoverRequest.SERVER_STOP;
         }
         return virtualIps != null && virtualIps.needsSwitchover()
                 ? SwitchoverRequest.VIRTUAL_IP_UNAVAILABLE
@@ -571,7 +577,7 @@ public final class AgentNode implements AutoCloseable {
      * @return the outcome, as a sentence
      */
     String switchOverBefore(SwitchoverRequest stop, Duration timeout) {
-        SwitchoverWait wait = new SwitchoverWait(switchoverIdleMillis, timeout.toMillis(), Ticker.SYSTEM.nanos());
+        SwitchoverWait wait = new SwitchoverWait(stop, switchoverIdleMillis, timeout.toMillis(), Ticker.SYSTEM.nanos());
         Supplier<SwitchoverWait.@Nullable Outcome> poll =
                 () -> wait.poll(loop.latestGoal(), loop.latestReport(), Ticker.SYSTEM.nanos());
         SwitchoverWait.Outcome outcome = poll.get();
@@ -582,11 +588,19 @@ public final class AgentNode implements AutoCloseable {
                 LockSupport.parkNanos(SWITCHOVER_POLL_NANOS);
                 outcome = poll.get();
             }
+            MemberReport report = loop.latestReport();
+            if (stop == SwitchoverRequest.SERVER_STOP
+                    && outcome == SwitchoverWait.Outcome.TIMED_OUT
+                    && report != null) {
+                announcedStop = new AnnouncedStop(report.instance(), Ticker.SYSTEM.nanos());
+            }
             plannedStops.remove(stop);
         }
         return switch (outcome) {
             case NOT_NEEDED -> "No switchover is needed: the server is not the running primary of an adopted group.";
             case SWITCHED -> "Another member has taken over as the primary.";
+            case FENCED ->
+                "This member is no longer the primary, and is not a replica yet. Check the group with 'hactl why'.";
             case TIMED_OUT ->
                 "Stopping the primary without a switchover: "
                         + (mastersConnected() == 0

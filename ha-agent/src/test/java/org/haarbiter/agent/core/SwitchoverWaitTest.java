@@ -18,6 +18,7 @@ import org.haarbiter.common.model.ReplicationStatus;
 import org.haarbiter.common.model.RoleGoal;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ServerStatus;
+import org.haarbiter.common.model.SwitchoverRequest;
 import org.haarbiter.common.model.VirtualIpStatus;
 import org.haarbiter.common.model.WatchdogStatus;
 import org.haarbiter.common.model.position.ReplicationProtocol;
@@ -30,7 +31,7 @@ class SwitchoverWaitTest {
     private static final RoleGoal REPLICA =
             new RoleGoal.Replica(new HostPort("db2", 1), true, "", null, null, PeerList.NONE);
 
-    private final SwitchoverWait wait = new SwitchoverWait(5_000, 60_000, 0);
+    private SwitchoverWait wait = new SwitchoverWait(SwitchoverRequest.SERVER_STOP, 5_000, 60_000, 0);
 
     private @Nullable Outcome poll(int seconds, @Nullable RoleGoal target, ServerState state) {
         MemberReport report = new MemberReport(
@@ -86,5 +87,19 @@ class SwitchoverWaitTest {
     void switchoverInProgressDoesNotExtendTheTimeout() {
         assertThat(poll(59, PREPARING)).isNull();
         assertThat(poll(60, PREPARING)).isEqualTo(Outcome.TIMED_OUT);
+    }
+
+    @Test
+    void stoppingServerDoesNotWaitForSlowPromotion() {
+        assertThat(poll(1, new RoleGoal.Drained())).isNull();
+        assertThat(poll(6, RoleGoal.Fenced.UNDECIDED)).isEqualTo(Outcome.FENCED);
+    }
+
+    @Test
+    void stoppingAgentWaitsForSlowPromotionUntilItsTimeout() {
+        wait = new SwitchoverWait(SwitchoverRequest.AGENT_STOP, 5_000, 15_000, 0);
+        assertThat(poll(1, new RoleGoal.Drained())).isNull();
+        assertThat(poll(14, RoleGoal.Fenced.UNDECIDED)).isNull();
+        assertThat(poll(15, RoleGoal.Fenced.UNDECIDED)).isEqualTo(Outcome.FENCED);
     }
 }

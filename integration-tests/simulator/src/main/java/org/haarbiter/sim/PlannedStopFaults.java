@@ -43,7 +43,8 @@ final class PlannedStopFaults {
                 world.scheduleFault(
                         random.millis(0, 400),
                         () -> stopAfter(
-                                new SwitchoverWait(IDLE_MILLIS, maxMillis, world.eventQueue.now()),
+                                new SwitchoverWait(
+                                        SwitchoverRequest.SERVER_STOP, IDLE_MILLIS, maxMillis, world.eventQueue.now()),
                                 group.agent(server.name)));
             }
         }

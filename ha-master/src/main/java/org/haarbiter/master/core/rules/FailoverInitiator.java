@@ -3,6 +3,7 @@ package org.haarbiter.master.core.rules;
 import java.util.List;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.SwitchoverRequest;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
@@ -75,10 +76,16 @@ final class FailoverInitiator {
                     readiness.remedy());
         }
         Problem cooldown = Readiness.cooldown(snapshot);
-        if (cooldown != null) {
+        if (cooldown != null && !isPlannedStop(snapshot)) {
             return new Block(Problem.withPeriod(cause) + " " + cooldown.message(), Remedy.of(cooldown));
         }
         return startOrQueue(snapshot, trigger, cause);
+    }
+
+    /** True if the primary's agent has announced the stop of its server. That is no fault, so no cooldown applies or starts. */
+    private static boolean isPlannedStop(GroupSnapshot snapshot) {
+        ReceivedReport primary = snapshot.reportOf(snapshot.adopted().primary());
+        return primary != null && primary.report().agentStatus().switchoverRequest() == SwitchoverRequest.SERVER_STOP;
     }
 
     static Verdict startOrQueue(GroupSnapshot snapshot, Trigger trigger, String cause) {
@@ -99,7 +106,7 @@ final class FailoverInitiator {
                         target,
                         null,
                         false,
-                        trigger.startsCooldown() ? snapshot.nextFailoverCount() : 0,
+                        trigger.startsCooldown() && !isPlannedStop(snapshot) ? snapshot.nextFailoverCount() : 0,
                         snapshot.settings().hooks().hasAfterHook(),
                         "rule " + trigger.name(),
                         cause,

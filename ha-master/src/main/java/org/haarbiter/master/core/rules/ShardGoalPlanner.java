@@ -42,7 +42,10 @@ final class ShardGoalPlanner {
                                     PeerList.NONE,
                                     "",
                                     "",
-                                    group.phase() instanceof Phase.Preparing),
+                                    group.phase() instanceof Phase.Preparing
+                                            || group.phase() instanceof Phase.Draining
+                                            || (group.phase() instanceof Phase.Electing election
+                                                    && election.role() == TargetRole.ELECT)),
                             "primary of epoch " + group.epoch());
         }
 

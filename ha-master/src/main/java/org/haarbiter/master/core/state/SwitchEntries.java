@@ -163,7 +163,7 @@ public final class SwitchEntries {
      * @param repointedReplica in a switchover, the replica that already replicates from the candidate; null for none
      * @param acceptDataLoss an operator has accepted that acknowledged writes may be lost
      * @param failoverCount the number of the group's consecutive automatic failovers, including this one; 0 if this
-     *     switch {@linkplain Trigger#startsCooldown starts no cooldown}
+     *     switch {@linkplain Trigger#startsCooldown starts no cooldown}, or follows a planned stop
      * @param detection how long the primary had served no writes; ignored if this switch supersedes another
      * @param hookAfter true if a hook must run after the switch, even if another leader completes the switch
      * @param evidence the observed state; for the audit log only
@@ -218,7 +218,8 @@ public final class SwitchEntries {
                 details.put("accept_data_loss", "true");
             }
             // A drill does not indicate a fault, and must not start a cooldown.
-            boolean countsAsFailover = trigger.startsCooldown() && !(current.phase() instanceof Phase.Drilling);
+            boolean countsAsFailover =
+                    trigger.startsCooldown() && failoverCount > 0 && !(current.phase() instanceof Phase.Drilling);
             ConsecutiveFailovers consecutiveFailovers = countsAsFailover
                     ? new ConsecutiveFailovers(failoverCount, timestampMillis)
                     : current.history().consecutiveFailovers();
