@@ -575,6 +575,28 @@ public final class AgentCore {
                 && !capabilities.protocol().streamed();
     }
 
+    /** What is known about a write that the server would acknowledge now, or whose reply is still on its way. */
+    public enum WriteStatus {
+        /** The server has a lease, or the arbiter does not guard it. */
+        ALLOWED,
+        /** The server has exited or has shown that it is read-only. It may have executed earlier writes without a lease. */
+        STOPPED,
+        /** The server may be writable, and may have a successor. */
+        UNCONFIRMED
+    }
+
+    public WriteStatus writeStatus(long nowNanos) {
+        if (lease.remainingNanos(nowNanos) > 0 || (hasProbed() && !fencing.guardsServer(goal))) {
+            return WriteStatus.ALLOWED;
+        }
+        Observation server = observation();
+        // A failed probe shows no writable server either.
+        boolean readOnly = FencingPolicy.acceptsCommands(server)
+                && server.responded()
+                && !reconciler.state().mayWrite(server);
+        return readOnly || server.state() == ServerState.DEAD ? WriteStatus.STOPPED : WriteStatus.UNCONFIRMED;
+    }
+
     /** True while the lease allows enabling writes in the epoch. Thread-safe. */
     public boolean hasLease(long epoch, long nowNanos) {
         return lease.allows(epoch, nowNanos);

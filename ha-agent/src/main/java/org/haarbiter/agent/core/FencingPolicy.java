@@ -51,9 +51,6 @@ final class FencingPolicy {
      */
     private long responseDeadlineNanos = Long.MIN_VALUE;
 
-    /** The deadline of the latest fence that {@linkplain #onFenceStarted started late}. */
-    private long lateFenceDeadlineNanos = Long.MIN_VALUE;
-
     private volatile long fenceDeadlineNanos = Long.MIN_VALUE;
 
     /**
@@ -174,6 +171,12 @@ final class FencingPolicy {
         // A goal with a lease counts before its first step, so that the watchdog is ready when writes are enabled.
         boolean leased = goal.role() == TargetRole.PRIMARY || goal.role().isElection();
         return leased || (writable && goal.role() != TargetRole.OBSERVE);
+    }
+
+    /** False if this agent would not fence the server even if it were writable. */
+    boolean guardsServer(@Nullable Goal goal) {
+        return capabilities.protocol().usesLeases()
+                && (goal == null ? previouslyAdopted : goal.role() != TargetRole.OBSERVE);
     }
 
     /** True if the primary's commits must wait for acks, but its log no longer carries them to the replicas. */
@@ -306,30 +309,13 @@ final class FencingPolicy {
     }
 
     /**
-     * Sets the deadline of a fence that is due or in progress.
+     * Sets the deadline of a fence that is due or in progress. A fence that starts late gets no more time, because the masters count on
+     * this deadline.
      *
      * @param requiredAcks the number of acks that the server's commits wait for
      */
     void updateDeadline(Observation server, @Nullable Goal goal, EnforcementState state, int requiredAcks) {
-        fenceDeadlineNanos = Math.max(computeDeadline(server, goal, state, requiredAcks), lateFenceDeadlineNanos);
-    }
-
-    /**
-     * Records the start of a fence, after {@link #updateDeadline}. If a primary's fence starts late, the agent was paused, probably with its
-     * host, and the server gets the usual time to comply. A group that can lose writes waits longer than that for a silent primary.
-     * A server that was reported as hung, or that consumes a stream, gets this time only if a kill would be late anyway.
-     */
-    void onFenceStarted(Observation server, EnforcementState state, long nowNanos) {
-        long marginNanos = AgentTimeouts.nanos(timeouts.killMarginMillis());
-        long usualNanos = AgentTimeouts.nanos(timeouts.leaseSlackMillis()) - marginNanos;
-        long leastNanos = server.state() == ServerState.RUNNING
-                        && !capabilities.protocol().streamed()
-                ? usualNanos - marginNanos
-                : -marginNanos;
-        if (state.writableEpoch() > 0 && fenceDeadlineNanos < nowNanos + leastNanos) {
-            lateFenceDeadlineNanos = nowNanos + usualNanos;
-            fenceDeadlineNanos = lateFenceDeadlineNanos;
-        }
+        fenceDeadlineNanos = computeDeadline(server, goal, state, requiredAcks);
     }
 
     private long computeDeadline(Observation server, @Nullable Goal goal, EnforcementState state, int requiredAcks) {

@@ -342,7 +342,6 @@ final class Reconciler {
                 return null;
             }
             fencing = true;
-            fencingPolicy.onFenceStarted(server, state, nowNanos);
             return fence;
         }
         if (capabilities.protocol().electsPrimary()) {

@@ -362,7 +362,7 @@ public final class AgentLoop implements AutoCloseable {
             if (virtualIps != null) {
                 virtualIps.update(virtualIpInput(now));
             }
-            replyGate.update(core.isWritableWithoutAcks(), core.leaseRemainingNanos(now) > 0, core.mayNeedFence(), now);
+            replyGate.update(core.isWritableWithoutAcks(), core.writeStatus(now), now);
             lastGraceNanos = core.graceNanos(now) > 0 ? now : lastGraceNanos;
             if (fenceStartNanos == 0 || now - Math.max(fenceStartNanos, lastGraceNanos) < FENCE_STUCK_NANOS) {
                 watchdog.recordProgress(now);
@@ -747,6 +747,8 @@ public final class AgentLoop implements AutoCloseable {
             eventLoop.execute(() -> {
                 try {
                     Step.Fence fence = closed ? null : core.fenceBeforeStop(ticker.nanos());
+                    AgentCore.WriteStatus writes =
+                            fence == null ? core.writeStatus(ticker.nanos()) : AgentCore.WriteStatus.STOPPED;
                     closed = true;
                     // Fail the load balancers' health checks before fencing.
                     health = null;
@@ -756,7 +758,7 @@ public final class AgentLoop implements AutoCloseable {
                             virtualIps.stop(fence != null);
                             virtualIps.awaitStop();
                         }
-                        fenced.complete(safe);
+                        fenced.complete(safe && replyGate.removeBeforeStop(writes, ticker.nanos()));
                     });
                     leaseEnd.complete(core.leaseEndNanos());
                 } catch (RuntimeException e) {
@@ -823,7 +825,7 @@ public final class AgentLoop implements AutoCloseable {
         commandExecutor.shutdownNow();
         fenceExecutor.shutdownNow();
         rebuildExecutor.shutdownNow();
-        replyGate.close(ticker.nanos());
+        replyGate.close();
         if (virtualIps != null) {
             virtualIps.stop(false);
         }

@@ -743,7 +743,6 @@ public final class AgentNode implements AutoCloseable {
         startHookWorker.shutdownNow();
         engine.close();
         killFile.awaitWritten();
-        replyGate.awaitClosed();
         stateProbe.close();
     }
 }

@@ -5,10 +5,14 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.NetworkInterface;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Future;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import org.haarbiter.agent.core.AgentCore.WriteStatus;
 import org.haarbiter.agent.process.ConnectionReset;
 import org.haarbiter.agent.process.ReplyGate;
 import org.haarbiter.common.model.HostPort;
@@ -21,22 +25,27 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Keeps a {@link ReplyGate} in front of a primary that only its lease stops. The loop's thread calls {@link #update}. The gate is
- * installed and removed on another thread, because the kernel may block; its queue gets one task for each promotion and each fence.
+ * installed and removed on another thread, because the kernel may block; its queue gets one task for each promotion and each fence,
+ * and holds at most one periodic check.
+ *
+ * <p>Withheld replies are released only while writes are allowed. A gate outlives the agent only after an exit that counts as a failure, so
+ * that the stop hook runs.
  */
 final class ReplyGateHolder {
     private static final Logger LOG = LoggerFactory.getLogger(ReplyGateHolder.class);
     private static final long LOOKUP_TIMEOUT_NANOS = 500_000_000;
-    private static final long CLOSE_TIMEOUT_MILLIS = 1_000;
     private static final int RENEWALS_PER_TIMEOUT = 16;
 
     private final HostPort address;
     private final List<InetAddress> virtualIps;
-    /** As long as a freshly renewed lease allows writes, so the gate closes before a successor is promoted. */
+    /** As long as a freshly renewed lease allows writes. */
     private final long timeoutMillis;
 
     private final ExecutorService executor = new ThreadPoolExecutor(
             0, 1, 1, TimeUnit.SECONDS, new LinkedBlockingQueue<>(), DaemonThreads.factory("reply-gate"));
     private volatile @Nullable ReplyGate gate;
+    /** False once the address is known to need no gate. */
+    private volatile boolean needsChecks = true;
     /** Confined to the executor. */
     private String loggedFailure = "";
 
@@ -44,6 +53,8 @@ final class ReplyGateHolder {
     private boolean wanted;
     private long renewedNanos;
     private boolean mayHaveLeftover = true;
+    private long checkedNanos;
+    private Future<?> check = CompletableFuture.completedFuture(null);
 
     ReplyGateHolder(HostPort address, List<InetAddress> virtualIps, Timing timing) {
         this.virtualIps = List.copyOf(virtualIps);
@@ -55,28 +66,36 @@ final class ReplyGateHolder {
      * Passes on the agent's state. Does not block.
      *
      * @param writable see {@link org.haarbiter.agent.core.AgentCore#isWritableWithoutAcks}
-     * @param mayNeedFence see {@link org.haarbiter.agent.core.AgentCore#mayNeedFence}
      */
-    synchronized void update(boolean writable, boolean hasLease, boolean mayNeedFence, long nowNanos) {
-        if (executor.isShutdown()) {
+    synchronized void update(boolean writable, WriteStatus writes, long nowNanos) {
+        if (executor.isShutdown() || (mayHaveLeftover && writes == WriteStatus.UNCONFIRMED)) {
             return;
         }
-        if (mayHaveLeftover && (writable || hasLease || !mayNeedFence)) {
+        if (mayHaveLeftover) {
             mayHaveLeftover = false;
-            executor.execute(() -> removeTable(address, !hasLease));
+            checkedNanos = nowNanos;
+            executor.execute(() -> removeLeftover(address, writes == WriteStatus.STOPPED));
         }
+        boolean allowed = writes == WriteStatus.ALLOWED;
         if (writable != wanted) {
-            boolean discardReplies = mayHaveClosed(nowNanos);
+            boolean discardReplies = !allowed && mayHaveClosed(nowNanos);
             wanted = writable;
             renewedNanos = nowNanos;
             executor.execute(writable ? this::install : () -> remove(discardReplies));
             return;
         }
+        if (writable && !allowed) {
+            return;
+        }
+        // Often enough to remove a restored table before it closes.
+        if (needsChecks
+                && TimeUnit.NANOSECONDS.toMillis(nowNanos - checkedNanos) >= timeoutMillis / 2
+                && check.isDone()) {
+            checkedNanos = nowNanos;
+            check = executor.submit(writable ? this::reinstallIfMissing : this::removeIfRestored);
+        }
         ReplyGate installed = gate;
-        if (writable
-                && hasLease
-                && installed != null
-                && millisSinceRenewal(nowNanos) >= timeoutMillis / RENEWALS_PER_TIMEOUT) {
+        if (writable && installed != null && millisSinceRenewal(nowNanos) >= timeoutMillis / RENEWALS_PER_TIMEOUT) {
             renewedNanos = nowNanos;
             try {
                 installed.renew();
@@ -104,12 +123,16 @@ final class ReplyGateHolder {
                 AddressCache.get(address, LOOKUP_TIMEOUT_NANOS).get(0), address.port());
     }
 
+    /** The gate does not hold local clients, and cannot recognize an address that is translated elsewhere. */
+    private static boolean canGate(InetSocketAddress local) throws IOException {
+        NetworkInterface device = NetworkInterface.getByInetAddress(local.getAddress());
+        return device != null && !device.isLoopback();
+    }
+
     private void install() {
         try {
             InetSocketAddress local = resolve(address);
-            NetworkInterface device = NetworkInterface.getByInetAddress(local.getAddress());
-            // The gate does not hold local clients, and cannot recognize an address that is translated elsewhere.
-            if (device == null || device.isLoopback()) {
+            if (!canGate(local)) {
                 return;
             }
             gate = new ReplyGate(local, virtualIps, timeoutMillis);
@@ -127,46 +150,85 @@ final class ReplyGateHolder {
         }
     }
 
-    private void remove(boolean discardReplies) {
-        if (endRenewals()) {
-            removeTable(address, discardReplies);
+    /** A reload of the firewall usually deletes all tables. */
+    private void reinstallIfMissing() {
+        ReplyGate installed = gate;
+        if (installed != null && !ReplyGate.exists(installed.server())) {
+            LOG.warn("the nftables table for {} was deleted, probably by a reload of the firewall", address);
+            endRenewals();
+            install();
         }
     }
 
-    /** Returns false if there were none. */
-    private boolean endRenewals() {
+    private void removeIfRestored() {
+        try {
+            InetSocketAddress local = resolve(address);
+            needsChecks = !local.getAddress().isLoopbackAddress() || canGate(local);
+            if (ReplyGate.exists(local)) {
+                LOG.warn(
+                        "removing an nftables table for {} that would cut its clients off: delete ha_arbiter_* from the firewall's saved rules",
+                        address);
+                ReplyGate.remove(local);
+            }
+        } catch (IOException e) {
+            LOG.debug("the next check for an nftables table will retry: {}", e.toString());
+        }
+    }
+
+    /** Returns false if the gate is still there. */
+    private boolean remove(boolean discardReplies) {
+        ReplyGate installed = gate;
+        endRenewals();
+        return installed == null || removeTable(address, installed.server(), discardReplies);
+    }
+
+    private void endRenewals() {
         ReplyGate installed = gate;
         gate = null;
         if (installed == null) {
-            return false;
+            return;
         }
         try {
             installed.close();
         } catch (IOException e) {
             LOG.warn("closing the socket that keeps the nftables table open: {}", e.toString());
         }
-        return true;
     }
 
-    /** Removes the gate that a failed agent has left, with the replies that it withholds. The server must be fenced. May block. */
-    static void removeLeftover(HostPort address) {
-        removeTable(address, true);
+    /**
+     * Removes the gate that a failed agent has left, if any. May block.
+     *
+     * @param discardReplies true if the server has been fenced; false if it may acknowledge writes
+     * @return false if the gate is known to be still there
+     */
+    static boolean removeLeftover(HostPort address, boolean discardReplies) {
+        InetSocketAddress local = findTable(address);
+        return local == null || removeTable(address, local, discardReplies);
     }
 
-    private static void removeTable(HostPort address, boolean discardReplies) {
+    /** The address under which the server has a gate; null if none is found. */
+    private static @Nullable InetSocketAddress findTable(HostPort address) {
         try {
             InetSocketAddress local = resolve(address);
-            if (!ReplyGate.exists(local)) {
-                return;
-            }
-            if (discardReplies) {
-                try (ConnectionReset connections = new ConnectionReset(address)) {
-                    connections.reset();
-                }
-            }
-            ReplyGate.remove(local);
+            return ReplyGate.exists(local) ? local : null;
         } catch (IOException e) {
-            LOG.warn("cannot remove the nftables table for {}, if there is one: {}", address, e.toString());
+            LOG.warn("cannot look for an nftables table for {}: {}", address, e.toString());
+            return null;
+        }
+    }
+
+    private static boolean removeTable(HostPort address, InetSocketAddress local, boolean discardReplies) {
+        if (discardReplies) {
+            try (ConnectionReset connections = new ConnectionReset(address)) {
+                connections.reset();
+            }
+        }
+        try {
+            ReplyGate.remove(local);
+            return true;
+        } catch (IOException e) {
+            LOG.warn("cannot remove the nftables table for {}: {}", address, e.toString());
+            return false;
         }
     }
 
@@ -180,24 +242,41 @@ final class ReplyGateHolder {
     }
 
     /**
-     * Removes the gate, so that a server that stays writable keeps its clients. One that may be withholding replies is left to the stop hook
-     * or the next agent.
+     * Removes the gate for a graceful stop, after which nothing would open it. Blocks. Call after the last {@link #update}.
+     *
+     * @return false if a gate is left. The stop must then fail, so that the stop hook fences the server and removes the gate
      */
-    synchronized void close(long nowNanos) {
-        if (wanted && !executor.isShutdown()) {
-            executor.execute(mayHaveClosed(nowNanos) ? this::endRenewals : () -> remove(false));
-        }
-        executor.shutdown();
-    }
-
-    /** Waits up to a second after {@link #close}, because the gate would outlive the process. */
-    void awaitClosed() {
-        try {
-            if (!executor.awaitTermination(CLOSE_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS)) {
-                LOG.warn("the nftables table for {} may be left until the next agent starts", address);
+    boolean removeBeforeStop(WriteStatus writes, long nowNanos) {
+        Future<Boolean> removed;
+        synchronized (this) {
+            if (executor.isShutdown()) {
+                return false;
             }
+            boolean discardReplies =
+                    writes == WriteStatus.STOPPED && (mayHaveLeftover || (wanted && mayHaveClosed(nowNanos)));
+            boolean keep = writes == WriteStatus.UNCONFIRMED && (mayHaveLeftover || wanted);
+            removed = executor.submit(() -> keep
+                    ? gate == null && findTable(address) == null
+                    : remove(discardReplies) && removeLeftover(address, discardReplies));
+        }
+        try {
+            if (removed.get()) {
+                return true;
+            }
+            LOG.error("the nftables table for {} is left to the stop hook", address);
+        } catch (ExecutionException e) {
+            LOG.error("cannot remove the nftables table for {}", address, e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
+        return false;
+    }
+
+    /** Leaves any gate to the stop hook or the next agent. */
+    synchronized void close() {
+        if (wanted && !executor.isShutdown()) {
+            executor.execute(this::endRenewals);
+        }
+        executor.shutdown();
     }
 }

@@ -83,7 +83,7 @@ final class StopHook {
         if (!agentStarted.getAsBoolean()) {
             VirtualIpHolder.removeLeftovers(settings);
             if (safe) {
-                ReplyGateHolder.removeLeftover(settings.identity().address());
+                ReplyGateHolder.removeLeftover(settings.identity().address(), true);
             }
         }
         kills.awaitWritten();

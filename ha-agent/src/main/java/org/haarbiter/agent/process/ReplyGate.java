@@ -298,6 +298,10 @@ public final class ReplyGate implements Closeable {
         return all.array();
     }
 
+    public InetSocketAddress server() {
+        return server;
+    }
+
     /** Opens the gate for another timeout. Does not block. */
     public void renew() throws IOException {
         renewals.send(ByteBuffer.allocate(1), server);

@@ -10,6 +10,7 @@ import java.net.Socket;
 import java.net.SocketException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Objects;
 import org.haarbiter.common.api.GroupView;
@@ -36,6 +37,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import redis.clients.jedis.Jedis;
+import redis.clients.jedis.exceptions.JedisException;
 
 /** A primary that is paused or waits, with the default timing. Each server has a network namespace of its own. */
 @Tag("pauses")
@@ -166,7 +168,19 @@ class PausesIT {
                 cluster.agent(old.name()).kill9();
                 Polling.await("the agent has exited", TIMEOUT)
                         .until(() -> !cluster.agent(old.name()).isAlive());
-                cluster.agent(old.name()).start();
+                // The next agent has no leader to tell it of the successor.
+                cluster.masters().names().forEach(name -> cluster.master(name).freeze());
+                try {
+                    cluster.agent(old.name()).start();
+                    Polling.await("the gate is removed", TIMEOUT).until(() -> !hasGate(cluster, old));
+                    try (Jedis local = ((RedisServer) old).connect(TestAccount.ROOT)) {
+                        assertThatThrownBy(() -> local.set("later", "1")).isInstanceOf(JedisException.class);
+                    }
+                } finally {
+                    cluster.masters()
+                            .names()
+                            .forEach(name -> cluster.master(name).thaw());
+                }
             } else {
                 cluster.agent(old.name()).thaw();
             }
@@ -176,6 +190,30 @@ class PausesIT {
 
     @Test
     @Order(5)
+    void gateSurvivesFirewallReloadAndNeverOutstaysItsAgent() throws Exception {
+        TestCluster cluster = redis();
+        DatabaseServer primary = cluster.awaitPrimary(TIMEOUT);
+        Polling.await("the gate is added", TIMEOUT).until(() -> hasGate(cluster, primary));
+        Path saved = Files.writeString(SHARED.workDir().resolve("saved.nft"), nft(cluster, primary, "list ruleset"));
+        nft(cluster, primary, "flush ruleset");
+        Polling.await("the gate is added again", TIMEOUT).until(() -> hasGate(cluster, primary));
+
+        String other = cluster.topology()
+                .memberName(primary.name().equals(cluster.topology().memberName(1)) ? 2 : 1);
+        cluster.switchOver(other, "test");
+        Polling.await("the gate is removed", TIMEOUT).until(() -> !hasGate(cluster, primary));
+        nft(cluster, primary, "include \"" + saved + "\"");
+        Polling.await("the restored gate is removed", TIMEOUT).until(() -> !hasGate(cluster, primary));
+
+        DatabaseServer successor = cluster.database(other);
+        Polling.await("the successor has a gate", TIMEOUT).until(() -> hasGate(cluster, successor));
+        cluster.agent(other).terminate();
+        cluster.agent(other).awaitExit(TIMEOUT);
+        assertThat(hasGate(cluster, successor)).isFalse();
+    }
+
+    @Test
+    @Order(6)
     void hungRedisPrimaryIsKilledWithAuditedReasonAndCrashIsNotDelayed() throws Exception {
         TestCluster cluster = redis();
         DatabaseServer hung = cluster.awaitPrimary(TIMEOUT);
@@ -215,6 +253,14 @@ class PausesIT {
         assertThat(epoch(cluster)).isEqualTo(epoch);
         assertThat(cluster.topology().clientHost().call(() -> load.findLostWrites(primary)))
                 .isEmpty();
+    }
+
+    private static boolean hasGate(TestCluster cluster, DatabaseServer server) throws Exception {
+        return nft(cluster, server, "list tables").contains("ha_arbiter_");
+    }
+
+    private static String nft(TestCluster cluster, DatabaseServer server, String command) throws Exception {
+        return cluster.topology().node(server.name()).call(() -> ServerBinaries.run("nft", command));
     }
 
     private static long epoch(TestCluster cluster) {
