@@ -366,7 +366,6 @@ final class GroupProblemFinder {
         if (!adoptedGroup.isLosslessByAcks()
                 || adoptedGroup.policy().onNoSyncReplica() != NoSyncReplicaPolicy.WAIT
                 || replicas.size() != 1
-                || !replicas.get(0).electable()
                 || !(adoptedGroup.phase() instanceof Phase.Steady)
                 || !observed.isPrimaryWritable()) {
             return;

@@ -122,9 +122,8 @@ final class ObservedGroup {
     /** The reachable replicas that acknowledge commits, or would if the others failed. */
     List<Member> suitableReplicas() {
         return reachableReplicas().stream()
-                .filter(replica -> !SyncSetPlanner.appliesTo(snapshot.adopted())
-                        || SyncSetPlanner.isSuitable(snapshot, replica)
-                        || SyncSetPlanner.isLastResort(snapshot, replica))
+                .filter(replica ->
+                        !SyncSetPlanner.appliesTo(snapshot.adopted()) || SyncSetPlanner.isSuitable(snapshot, replica))
                 .toList();
     }
 

@@ -321,7 +321,7 @@ public final class GoalPlanner {
 
     /**
      * See {@link RoleGoal.Replica#needed}. An applier is started only once the running replicas have had their chance to stand in, or if commits
-     * have stopped waiting because none could. A delayed replica could not join the sync set.
+     * have stopped waiting because none could. A backup replica or a delayed one could not join the sync set.
      */
     private static NeededThreads neededThreads(
             Group group, ReceivedReport replica, ReceivedReport primary, RuleSettings settings) {
@@ -336,7 +336,8 @@ public final class GoalPlanner {
         boolean unacknowledged = group.requiredAcks() == 0
                 && !group.maintenance().overrides().acksSuspended()
                 && primary.report().syncReplicas() <= 0;
-        if ((overdueNanos >= settings.waits().standInDelayNanos() || (unacknowledged && member.electable()))
+        if ((overdueNanos >= settings.waits().standInDelayNanos() || unacknowledged)
+                && (member.electable() || member.ackRole() == AckRole.SYNC)
                 && !replica.report().checks().delayed()) {
             return NeededThreads.BOTH;
         }

@@ -167,10 +167,6 @@ public final class SiteLossPredictor {
 
     private List<Member> standIns() {
         List<Member> ready = replicas(replica -> SyncSetPlanner.isReady(after, replica, primary));
-        if (ready.isEmpty()) {
-            return replicas(replica ->
-                    SyncSetPlanner.isLastResort(after, replica) && SyncSetPlanner.keepsUp(after, replica, primary));
-        }
         List<Member> remote = ready.stream().filter(group::isRemote).toList();
         return SyncSetPlanner.prefersRemote(now) && !remote.isEmpty() ? remote : ready;
     }
@@ -285,9 +281,7 @@ public final class SiteLossPredictor {
             Map<String, AckRole> roles = initial.roles();
             acknowledging = replicas(replica -> roles.get(replica.name()) == AckRole.SYNC);
             if (acknowledging.isEmpty() && initial.lostSite().isEmpty()) {
-                acknowledging = replicas(replica ->
-                        SyncSetPlanner.isLastResort(after, replica) && after.runningReport(replica.name()) != null);
-                if (acknowledging.isEmpty() && group.policy().onNoSyncReplica() != NoSyncReplicaPolicy.DEGRADE) {
+                if (group.policy().onNoSyncReplica() != NoSyncReplicaPolicy.DEGRADE) {
                     return stops(
                             candidate.name() + " would be promoted, but no replica could acknowledge its writes.",
                             degrade());

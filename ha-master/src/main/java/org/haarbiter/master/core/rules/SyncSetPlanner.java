@@ -39,38 +39,23 @@ public final class SyncSetPlanner {
     }
 
     /**
-     * False for a member that should not be in the sync set: a backup replica, which is not electable, and a delayed one. Neither could take
-     * over with the writes that only it has acknowledged. See also {@link #isLastResort}.
+     * False for a member that must not join the sync set: a backup replica, which is not electable, and a delayed one. Neither could take
+     * over with the writes that only it has acknowledged.
      */
     public static boolean isSuitable(GroupSnapshot snapshot, Member member) {
-        return member.electable() && mayAcknowledge(snapshot, member);
-    }
-
-    /** True for a backup replica that acknowledges if commits would otherwise stay blocked. A group that may write alone after a site's loss does that. */
-    public static boolean isLastResort(GroupSnapshot snapshot, Member member) {
-        Group group = snapshot.adopted();
-        return !member.electable()
-                && mayAcknowledge(snapshot, member)
-                && onlyOtherSite(group, group.primaryMember().site()) == null;
-    }
-
-    private static boolean mayAcknowledge(GroupSnapshot snapshot, Member member) {
         ReceivedReport lastReport = snapshot.reportOf(member.name());
-        return member.addition() == null
+        return member.electable()
+                && member.addition() == null
                 && !snapshot.adopted().isOutOfService(member.name())
                 && (lastReport == null || !lastReport.report().checks().delayed());
     }
 
     /** True if commits that began to wait for this replica would not be delayed, and it could take over with them. */
     static boolean isReady(GroupSnapshot snapshot, Member replica, ReceivedReport primary) {
-        return isSuitable(snapshot, replica) && keepsUp(snapshot, replica, primary);
-    }
-
-    /** True if commits that began to wait for this replica would not be delayed. */
-    static boolean keepsUp(GroupSnapshot snapshot, Member replica, ReceivedReport primary) {
         ReceivedReport lastReport = snapshot.runningReport(replica.name());
         Group group = snapshot.adopted();
         return lastReport != null
+                && isSuitable(snapshot, replica)
                 && !lastReport.mayBeClone(group)
                 && lastReport.isReplicating()
                 && lastReport.report().hasSource(group.primaryMember().address())
@@ -95,9 +80,7 @@ public final class SyncSetPlanner {
         return primary != null
                 && group.syncSet().stream().allMatch(replica -> replica.name().equals(member))
                 && group.replicas().stream()
-                        .anyMatch(replica -> replica.ackRole() == AckRole.ASYNC
-                                && (isSuitable(snapshot, replica) || isLastResort(snapshot, replica))
-                                && keepsUp(snapshot, replica, primary));
+                        .anyMatch(replica -> replica.ackRole() == AckRole.ASYNC && isReady(snapshot, replica, primary));
     }
 
     /**

@@ -97,21 +97,6 @@ final class SyncSetRule {
                             + " acknowledges, so commits continue with " + names(ready)
                             + "; they are in one site until a remote replica is back");
         }
-        if (ready.isEmpty()
-                && workingSyncReplicas().isEmpty()
-                && primary.blockedNanos(snapshot.nowNanos())
-                        >= snapshot.settings().waits().standInDelayNanos()) {
-            List<Member> backups = others.stream()
-                    .filter(replica -> SyncSetPlanner.isLastResort(snapshot, replica)
-                            && SyncSetPlanner.keepsUp(snapshot, replica, primary))
-                    .toList();
-            if (!backups.isEmpty()) {
-                return change(
-                        backups,
-                        AckRole.SYNC,
-                        "no electable replica acknowledges, so commits continue with " + names(backups));
-            }
-        }
         List<Member> refetching = others.stream()
                 .filter(replica -> replica.ackRole() == AckRole.ASYNC)
                 .filter(replica -> {
