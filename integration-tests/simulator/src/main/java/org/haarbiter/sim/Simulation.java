@@ -351,6 +351,10 @@ public final class Simulation {
                 world.count("unattended-redis-blocked");
                 return;
             }
+            if (reason != null && world.config.unattended() && world.invariants.awaitsOperatorRebuild(group)) {
+                world.count("unattended-rebuild-blocked");
+                return;
+            }
             if (reason != null) {
                 throw new InvariantChecker.Violation(
                         "liveness",
