@@ -801,7 +801,7 @@ public final class AgentCore {
                 new AckStatus(
                         server.syncReplicas(),
                         reconciler.requiredAcks(server, probes.fullResponseNanos()),
-                        server.waitingMillis(),
+                        reconciler.waitingMillis(server, probes.fullResponseNanos()),
                         server.ackStatus().waitingCommits(),
                         server.ackStatus().cancelledUpTo(),
                         server.ackStatus().replicas()),

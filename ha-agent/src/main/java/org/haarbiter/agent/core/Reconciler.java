@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  * Tracks the steps issued to the engine and their effects on the server, and selects the next step. Not thread-safe.
  */
 final class Reconciler {
-    /** The limit of {@link #awaitsSelection}, in leases. */
+    /** The limit of {@link #awaitsSelection}, in leases. The masters' {@code CandidateSelector} waits one lease longer. */
     private static final int SELECTION_WAIT_LEASES = 3;
 
     private final EngineCapabilities capabilities;
@@ -136,6 +136,13 @@ final class Reconciler {
     int requiredAcks(Observation server, long fullResponseNanos) {
         return acks.requiredAcks(
                 server, state.writableEpoch() == 0 || reflectsWritesEnabled(fullResponseNanos), runningStep);
+    }
+
+    /** The commits' wait to report. Once writes are enabled, the time behind the fence does not count: that kept the replicas out. */
+    long waitingMillis(Observation server, long fullResponseNanos) {
+        return state.writableEpoch() == 0 || reflectsWritesEnabled(fullResponseNanos)
+                ? server.waitingMillis()
+                : Math.min(server.waitingMillis(), 1);
     }
 
     /** As {@link #requiredAcks}, but 0 until the server has shown its settings. A fence gets more time only if commits do wait. */

@@ -46,7 +46,7 @@ final class AgentScenario {
     private static final long HEARTBEAT_NANOS = 100_000_000;
     private static final long START_NANOS = 5_000_000_000L;
     private static final String VERBS =
-            "agent, probe, heartbeat, response, wait, stall, suspend, done, done-with, position, failed, exited,"
+            "agent, probe, heartbeat, response, wait, stall, suspend, done, done-with, position, commit-wait, failed, exited,"
                     + " persisted, marker, renewed, peer-request, request-peer-lease, peer-response, stop, health,"
                     + " grace-period, watchdog, check-lease, source-moved, start-confirmed, reload, command-failure";
 
@@ -123,6 +123,11 @@ final class AgentScenario {
                 line.requireAtMost(0);
                 MemberReport report = agent.report(HostStatus.NONE);
                 print("reports received " + report.received() + ", required acks " + report.requiredAcks());
+            }
+            case "commit-wait" -> {
+                line.requireAtMost(0);
+                print("reports a commit wait of "
+                        + agent.report(HostStatus.NONE).waitingMillis() + " ms");
             }
             case "start-confirmed" -> {
                 line.requireAtMost(0);
