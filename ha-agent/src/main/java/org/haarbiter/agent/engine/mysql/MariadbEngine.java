@@ -427,9 +427,12 @@ public final class MariadbEngine extends SqlEngine {
             // Setting read_only waits for running client statements, and one of them may begin to wait for an ack.
             // Connections to a paused server are reset too: their statements would run when it resumes.
             resetCount += Math.max(0, local.resetConnections());
-            long stepDeadline = System.nanoTime() + DISCONNECT_TIMEOUT_NANOS;
+            long now = System.nanoTime();
+            long remainingNanos = gracePeriod.remainingNanos();
+            long stepDeadline = now + Math.min(DISCONNECT_TIMEOUT_NANOS, remainingNanos);
+            long readOnlyDeadline = now + Math.min(DISCONNECT_TIMEOUT_NANOS + QUERY_WAIT_NANOS, remainingNanos);
             fenced = disconnectOrGoOffline(target, disconnect, stepDeadline)
-                    || fences.attempt("disabling writes", true, target, readOnlyQuery, stepDeadline + QUERY_WAIT_NANOS);
+                    || fences.attempt("disabling writes", true, target, readOnlyQuery, readOnlyDeadline);
             if (!fenced) {
                 // A server with a full listen queue refuses connections immediately; avoid a busy loop.
                 LockSupport.parkNanos(Math.min(stepDeadline - System.nanoTime(), gracePeriod.remainingNanos()));
