@@ -8,6 +8,7 @@ import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.observed.RuleSettings;
 import org.haarbiter.master.core.rules.Verdict.Block;
 import org.haarbiter.master.core.rules.Verdict.Skip;
+import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.Trigger;
 import org.jspecify.annotations.Nullable;
@@ -30,11 +31,16 @@ final class CandidateSelector {
             byPosition(SelectionByPosition::awaitFence),
             byPosition(SelectionByPosition::awaitReturn),
             CandidateSelector::returnedMember,
+            byAcks(CandidateSelector::awaitLastWriter),
             byAcks(SelectionByAcks::oldPrimary),
             byAcks(SelectionByAcks::mostAdvancedOfAll),
             byPosition(SelectionByPosition::afterFullRestart),
             byPosition(SelectionByPosition::mostAdvancedReplica),
+            byPosition(CandidateSelector::awaitLastWriter),
             byPosition(SelectionByPosition::oldPrimary));
+
+    /** The limit of {@link #awaitLastWriter}, in leases, apart from the seal itself. An agent puts its seal off for three. */
+    private static final int LAST_WRITER_WAIT_LEASES = 4;
 
     /** A step selects a candidate, blocks, or returns null to leave the decision to the next one. */
     private interface Step {
@@ -123,6 +129,30 @@ final class CandidateSelector {
                                 Proof.Basis.OPERATOR,
                                 requested,
                                 "data loss accepted by an operator; " + fenceProof));
+    }
+
+    /**
+     * Keeps a failed candidate from being selected again before the last writer, which could replace it, is sealed. A MariaDB server with
+     * waiting commits is sealed only after some time without a candidate, so the two would otherwise wait for each other forever.
+     */
+    private static @Nullable Verdict awaitLastWriter(Selection selection) {
+        GroupSnapshot snapshot = selection.snapshot();
+        Group group = selection.group();
+        RuleSettings settings = snapshot.settings();
+        String writer = group.history().writerHistory().lastWritable();
+        ReceivedReport writerReport = snapshot.reportOf(writer);
+        ReceivedReport candidate = snapshot.reportOf(group.primary());
+        long waitMillis = (long) LAST_WRITER_WAIT_LEASES * settings.leaseMillis()
+                + settings.waits().drainTimeoutMillis();
+        return group.protocol().positionHasWaitingCommits()
+                        && !selection.sealing().acceptDataLoss()
+                        && writerReport != null
+                        && candidate != null
+                        && writerReport.report().sealedEpoch() != group.epoch()
+                        && writer.equals(CandidateFilter.readyAlternative(snapshot, candidate))
+                        && snapshot.phaseNanos() < Nanos.ofMillis(waitMillis)
+                ? new Block("waiting for " + writer + " to be sealed")
+                : null;
     }
 
     /** A member that was left behind for a candidate that has failed. */
