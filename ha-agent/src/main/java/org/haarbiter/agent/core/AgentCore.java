@@ -626,9 +626,14 @@ public final class AgentCore {
         return fencing.leaseEndNanos(goal);
     }
 
-    /** How long after its lease a fence may take because commits wait for acks, in ns. It is handed over with the lease. Thread-safe. */
+    /** How long after its lease a fence may take because commits wait for acks, in ns. Thread-safe. */
     public long fenceGraceNanos() {
         return fencing.fenceGraceNanos();
+    }
+
+    /** The {@link #fenceGraceNanos} to hand over with the lease: 0 unless the server has shown that its commits wait for acks. */
+    public long handoverGraceNanos() {
+        return reconciler.observedAcks(observation(), probes.fullResponseNanos()) > 0 ? fenceGraceNanos() : 0;
     }
 
     /**
@@ -639,7 +644,7 @@ public final class AgentCore {
         return fenceGraceNanos / 2;
     }
 
-    /** Sets the previous agent's {@link #fenceGraceNanos}. Call before the first event. Has no effect unless a lease was handed over. */
+    /** Sets the previous agent's {@link #handoverGraceNanos}. Call before the first event. Has no effect unless a lease was handed over. */
     public void inheritFenceGrace(long nanos) {
         fencing.inheritFenceGrace(nanos);
     }

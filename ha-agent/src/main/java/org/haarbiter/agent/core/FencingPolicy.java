@@ -45,6 +45,9 @@ final class FencingPolicy {
      */
     private volatile long fenceGraceNanos;
 
+    /** True while the previous agent's observation that commits wait for acks stands in for a probe that shows no settings. */
+    private boolean acksInherited;
+
     /**
      * The deadline for the first response of a process whose start this agent observed. {@link Long#MIN_VALUE} if the
      * process has responded or started earlier.
@@ -102,6 +105,7 @@ final class FencingPolicy {
      * @param restarted true if the previous probe saw a different process
      */
     void onObservation(Observation server, boolean restarted, long startNanos) {
+        acksInherited &= !server.showsAcksOff() && !restarted;
         if (acceptsCommands(server)) {
             responseDeadlineNanos = Long.MIN_VALUE;
         } else if (restarted || server.state() == ServerState.STARTING) {
@@ -111,6 +115,7 @@ final class FencingPolicy {
 
     /** Processes a goal that makes this server the primary. */
     void onPrimaryGoal(Goal goal) {
+        acksInherited = false;
         fenceGraceNanos = goal.commitsWait() && capabilities.protocol().maxRequiredAcks() > 0
                 ? AgentTimeouts.nanos(Leases.fencingMillis(goal.leaseMillis()))
                 : 0;
@@ -119,6 +124,7 @@ final class FencingPolicy {
     /** See {@link AgentCore#inheritFenceGrace}. */
     void inheritFenceGrace(long nanos) {
         fenceGraceNanos = leaseHandedOver ? nanos : 0;
+        acksInherited = fenceGraceNanos > 0;
     }
 
     long fenceGraceNanos() {
@@ -189,7 +195,8 @@ final class FencingPolicy {
     }
 
     private boolean requiresAcks(Observation server) {
-        return server.requiredAcks() > 0 && capabilities.protocol().maxRequiredAcks() > 0;
+        return acksInherited
+                || (server.requiredAcks() > 0 && capabilities.protocol().maxRequiredAcks() > 0);
     }
 
     private Step.@Nullable Fence fenceForGoal(
@@ -343,6 +350,9 @@ final class FencingPolicy {
      * it enables writes.
      */
     boolean commitsWaitForAcks(Observation server, EnforcementState state, int requiredAcks) {
+        if (acksInherited) {
+            return true;
+        }
         boolean writable = server.writable() || state.writableEpoch() > 0;
         return fenceGraceNanos > 0 && (!writable || requiredAcks > 0);
     }

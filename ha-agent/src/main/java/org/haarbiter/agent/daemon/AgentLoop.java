@@ -355,7 +355,7 @@ public final class AgentLoop implements AutoCloseable {
         }
         try {
             event.run();
-            watchdog.selectTimeout(core.mayNeedFence(), core.commitsWaitForAcks(), ticker.nanos());
+            watchdog.selectTimeout(core.mayNeedFence(), core.commitsWaitForAcks(), core.goal() != null, ticker.nanos());
             advance();
             health = core.health();
             long now = ticker.nanos();

@@ -710,7 +710,7 @@ public final class AgentNode implements AutoCloseable {
         if (leaseEnd != null && leaseEnd != Long.MIN_VALUE) {
             try {
                 // The loop has stopped, so the core no longer changes.
-                leaseHandover.write(leaseEnd - Ticker.SYSTEM.nanos(), core.fenceGraceNanos());
+                leaseHandover.write(leaseEnd - Ticker.SYSTEM.nanos(), core.handoverGraceNanos());
             } catch (IOException e) {
                 LOG.error("cannot hand over the lease to the next agent", e);
                 success = false;

@@ -43,9 +43,18 @@ final class AgentSupervisor {
      * What is needed to fence the server if no agent starts in time.
      *
      * @param lease null if the server has none, or it is unknown
+     * @param stopping the previous agent, while it may still renew that lease
      */
     private record PendingStart(
-            AgentSettings settings, @Nullable HandedOverLease lease) {}
+            AgentSettings settings,
+            @Nullable HandedOverLease lease,
+            @Nullable RunningAgent stopping) {
+        @Nullable
+        HandedOverLease currentLease() {
+            HandedOverLease renewed = stopping == null ? null : stopping.lease();
+            return renewed == null ? lease : renewed;
+        }
+    }
 
     private final ServiceManager unit;
     private final Consumer<String> statusSink;
@@ -56,7 +65,10 @@ final class AgentSupervisor {
     private volatile @Nullable Version started;
     private volatile @Nullable Exception failure;
 
-    /** Null while no start is pending. */
+    /** As {@link #agent}, but already set while it opens its listeners. */
+    private volatile @Nullable RunningAgent created;
+
+    /** Null while no start is pending. One with a lease stays set under the next agent; see {@link #isLeaseEnforced}. */
     private volatile @Nullable PendingStart pendingStart;
 
     // Guarded by this.
@@ -87,7 +99,7 @@ final class AgentSupervisor {
         this.unit = unit;
         this.statusSink = statusSink;
         this.label = label;
-        this.pendingStart = new PendingStart(initial.settings, null);
+        this.pendingStart = new PendingStart(initial.settings, null, null);
         // The first start competes for CPU with all other agents, so it gets twice the time.
         this.pendingStartMillis = -initial.settings.timing().leaseMillis() / 2;
         startThread("agent-supervisor", () -> {
@@ -188,20 +200,27 @@ final class AgentSupervisor {
                 notifyAll();
             }
         }
-        PendingStart pending = pendingStart;
+        // In this order, because the start is cleared before its agent is.
+        PendingStart pending = isLeaseEnforced() ? null : pendingStart;
         pendingStartMillis = pending == null ? 0 : pendingStartMillis + elapsedMillis;
         PendingStart overdue = pending != null && isOverdue(pending, elapsedMillis) ? pending : null;
         if (overdue != null && !overdue.equals(overdueStart)) {
             startThread("fence-hook", () -> {
                 LOG.error("no agent started for this server in time");
-                StopHook.fenceAndClose(overdue.settings(), overdue.lease(), () -> agent != null);
+                StopHook.fenceAndClose(overdue.settings(), overdue.currentLease(), this::isLeaseEnforced);
             });
         }
         overdueStart = overdue;
     }
 
+    /** An agent fences nothing before its first probe, which may take longer than the rest of the lease. */
+    private boolean isLeaseEnforced() {
+        RunningAgent running = created;
+        return running != null && running.hasProbed();
+    }
+
     private boolean isOverdue(PendingStart pending, long tickMillis) {
-        HandedOverLease lease = pending.lease();
+        HandedOverLease lease = pending.currentLease();
         // The next call would be too late.
         return lease == null
                 ? pendingStartMillis >= pending.settings().timing().leaseMillis() / 2
@@ -221,6 +240,8 @@ final class AgentSupervisor {
                 continue;
             }
             lastStarted = runUntilReplaced(running, version);
+            pendingStart = null;
+            created = null;
             agent = null;
             if (isStalled()) {
                 LOG.error("this agent is hung: fencing its server; a new agent starts once this one has stopped");
@@ -315,13 +336,10 @@ final class AgentSupervisor {
     }
 
     private void stopGracefully(RunningAgent running, AgentSettings settings) {
-        pendingStart = new PendingStart(settings, running.lease());
+        PendingStart pending = new PendingStart(settings, running.lease(), running);
+        pendingStart = pending;
         boolean graceful = running.stopGracefully();
-        // The stop may have obtained a longer lease.
-        HandedOverLease lease = running.lease();
-        if (lease != null) {
-            pendingStart = new PendingStart(settings, lease);
-        }
+        pendingStart = new PendingStart(settings, pending.currentLease(), null);
         if (desired() == null) {
             pendingStart = null;
             stopResult.complete(graceful);
@@ -336,11 +354,15 @@ final class AgentSupervisor {
         MasterLinks links = takeLinks(version);
         try {
             RunningAgent running = new RunningAgent(version.settings, unit, this, statusSink, links);
-            pendingStart = null;
+            created = running;
+            if (pending != null && pending.lease() == null) {
+                pendingStart = null;
+            }
             running.listen();
             agent = running;
             failure = null;
         } catch (IOException | SettingsException e) {
+            created = null;
             pendingStart = pending;
             if (links != null) {
                 links.close();

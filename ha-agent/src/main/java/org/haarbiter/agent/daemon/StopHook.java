@@ -28,6 +28,9 @@ final class StopHook {
     private static final Logger LOG = LoggerFactory.getLogger(StopHook.class);
     private static final long RETRY_NANOS = 20_000_000;
 
+    /** Enough to identify the server's process, which the fence needs. */
+    private static final long MIN_PROBE_NANOS = 100_000_000;
+
     /**
      * The grace period for fencing a slow server. Added to systemd's time to detect a stalled agent, it is less than
      * the masters' wait.
@@ -123,7 +126,7 @@ final class StopHook {
         fenceAndClose(settings, null, () -> false);
     }
 
-    /** The same while the next agent is starting. Once it has, the server is left to it. */
+    /** The same while the next agent is starting. Once it has probed the server, the server is left to it. */
     static void fenceAndClose(AgentSettings settings, @Nullable HandedOverLease lease, BooleanSupplier agentStarted) {
         try (Engine engine = openEngine(settings)) {
             fence(settings, engine, TIMEOUT, lease, agentStarted);
@@ -182,8 +185,12 @@ final class StopHook {
         long start = System.nanoTime();
         boolean fenced = false;
         String problem = "";
+        boolean acksOff = false;
+        Duration nextProbeTimeout = lease == null ? probeTimeout : firstProbeTimeout(probeTimeout, lease, start);
         while (true) {
-            Observation observation = engine.observe(probeTimeout);
+            Observation observation = engine.observe(nextProbeTimeout);
+            nextProbeTimeout = probeTimeout;
+            acksOff |= observation.showsAcksOff();
             if (agentStarted.getAsBoolean()) {
                 LOG.info("leaving the server to the agent that has started");
                 return true;
@@ -214,7 +221,7 @@ final class StopHook {
                 return true;
             }
             try {
-                engine.fence(fenceTimeout, grace(allowsSlowFence(engine, observation), lease, start));
+                engine.fence(fenceTimeout, grace(allowsSlowFence(engine, observation), acksOff, lease, start));
                 fenced = true;
             } catch (EngineException e) {
                 fenced = false;
@@ -236,10 +243,16 @@ final class StopHook {
         }
     }
 
-    private static GracePeriod grace(boolean slow, @Nullable HandedOverLease lease, long startNanos) {
+    /** A server that is slow to accept a login must still be fenced within its lease, so the probe gets half of the time left. */
+    private static Duration firstProbeTimeout(Duration probeTimeout, HandedOverLease lease, long nowNanos) {
+        long nanos = Math.max(MIN_PROBE_NANOS, (lease.killWithAcksNanos() - nowNanos) / 2);
+        return Duration.ofNanos(Math.min(nanos, probeTimeout.toNanos()));
+    }
+
+    private static GracePeriod grace(boolean slow, boolean acksOff, @Nullable HandedOverLease lease, long startNanos) {
         long ownNanos = startNanos + (slow ? FENCE_GRACE_NANOS : 0);
         long endNanos =
-                lease == null ? ownNanos : Math.max(ownNanos, slow ? lease.killWithAcksNanos() : lease.killNanos());
+                lease == null ? ownNanos : Math.max(ownNanos, acksOff ? lease.killNanos() : lease.killWithAcksNanos());
         return () -> Math.max(0, endNanos - System.nanoTime());
     }
 

@@ -167,10 +167,10 @@ final class WatchdogClient {
         }
     }
 
-    /** Selects the watchdog's timeout. A change to the short one is sent at once. */
+    /** Selects the watchdog's timeout. Any change that may shorten it is sent at once. */
     synchronized void setTimeout(WatchdogTimeout timeout, long nowNanos) {
         selected = timeout;
-        if (connection != null && sent != selected && selected == WatchdogTimeout.SHORT) {
+        if (connection != null && sent != selected && selected != WatchdogTimeout.STARTING) {
             ping(connection, nowNanos);
         }
     }

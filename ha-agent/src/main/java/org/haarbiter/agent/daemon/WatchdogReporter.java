@@ -83,8 +83,9 @@ public final class WatchdogReporter {
      *
      * @param mayNeedFence see {@link org.haarbiter.agent.core.AgentCore#mayNeedFence}
      * @param commitsWait see {@link org.haarbiter.agent.core.AgentCore#commitsWaitForAcks}
+     * @param hasGoal true once a leader has responded, and so counts on this agent
      */
-    void selectTimeout(boolean mayNeedFence, boolean commitsWait, long nowNanos) {
+    void selectTimeout(boolean mayNeedFence, boolean commitsWait, boolean hasGoal, long nowNanos) {
         if (!started) {
             // The loop runs at least twice per timeout, unless it is starved.
             long maxGapNanos = TimeUnit.MILLISECONDS.toNanos(unit.watchdogMillis()) * 3 / 4;
@@ -94,9 +95,9 @@ public final class WatchdogReporter {
             selectedNanos = nowNanos;
             started = nowNanos - steadySinceNanos >= STEADY_NANOS;
         }
-        WatchdogTimeout selected = started ? WatchdogTimeout.RELAXED : WatchdogTimeout.STARTING;
-        if (mayNeedFence && (started || !commitsWait)) {
-            selected = WatchdogTimeout.SHORT;
+        WatchdogTimeout selected = started || hasGoal ? WatchdogTimeout.RELAXED : WatchdogTimeout.STARTING;
+        if (mayNeedFence) {
+            selected = started || !commitsWait ? WatchdogTimeout.SHORT : WatchdogTimeout.GRACE;
         }
         if (selected != timeout) {
             unit.setTimeout(server, selected.minMillis(timing), nowNanos);

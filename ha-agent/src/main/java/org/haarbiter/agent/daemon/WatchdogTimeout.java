@@ -8,10 +8,13 @@ enum WatchdogTimeout {
     /** The server may need a fence. */
     SHORT("ping"),
 
+    /** The agent is starting, and its primary's commits wait for acks. The masters allow that much more time for a fence. */
+    GRACE("grace-ping"),
+
     /** The server is read-only. The leader still expects the agent to seal it, and drops a silent sync replica after twice this time. */
     RELAXED("relaxed-ping"),
 
-    /** The agent is starting, and no write depends on its fence. On an overloaded host the next agent would need even more CPU time. */
+    /** The agent is starting and has no goal yet, and its server needs no fence. On an overloaded host the next agent would need even more CPU time. */
     STARTING("starting-ping");
 
     static final long STARTING_MILLIS = 30_000;
@@ -25,13 +28,19 @@ enum WatchdogTimeout {
 
     /** The timeout that a keep-alive selects. */
     static WatchdogTimeout ofPing(String line) {
-        return line.equals(STARTING.ping) ? STARTING : line.equals(RELAXED.ping) ? RELAXED : SHORT;
+        for (WatchdogTimeout timeout : values()) {
+            if (timeout.ping.equals(line)) {
+                return timeout;
+            }
+        }
+        return SHORT;
     }
 
     /** The time in ms to which the watchdog's own timeout is raised; 0 for no change. */
     long minMillis(Timing timing) {
         return switch (this) {
             case SHORT -> 0;
+            case GRACE -> Math.min(STARTING_MILLIS, Leases.fencingMillis(timing.leaseMillis()));
             case RELAXED -> Math.min(STARTING_MILLIS, Leases.ackLeaseMillis(timing.leaseMillis()));
             case STARTING -> STARTING_MILLIS;
         };

@@ -136,6 +136,11 @@ public record Observation(
         return validity() == DataValidity.VALID;
     }
 
+    /** True if this response shows that commits wait for no acks. A server that has never responded has 0 required acks too. */
+    public boolean showsAcksOff() {
+        return responded() && requiredAcks() == 0;
+    }
+
     /** True if the server responded. Otherwise the fields repeat an older response and reflect no later change. */
     public boolean responded() {
         return ageNanos != NO_RESPONSE;

@@ -2,9 +2,16 @@ package org.haarbiter.agent.daemon;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.lang.reflect.Proxy;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Objects;
+import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.FollowRequest;
+import org.haarbiter.agent.engine.GracePeriod;
+import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.PromoteRequest;
 import org.haarbiter.agent.engine.memory.MemoryEngine;
 import org.haarbiter.agent.engine.memory.MemoryFleet;
@@ -60,6 +67,42 @@ class StopHookTest {
         assertThat(primaryEngine.observe(TIMEOUT).writable()).isFalse();
         assertThat(primary.write("after", 100)).isFalse();
         assertThat(runHook(primaryEngine)).isTrue();
+    }
+
+    @Test
+    void firstProbeLeavesTimeForTheFenceOfAnExpiringLease() throws Exception {
+        startReplication();
+        long now = System.nanoTime();
+
+        assertThat(firstCalls(new HandedOverLease(now, now, now)).get("observe"))
+                .containsExactly(Duration.ofMillis(100));
+    }
+
+    @Test
+    void serverThatShowsNoSettingsKeepsTheGracePeriodOfItsLease() throws Exception {
+        startReplication();
+        long now = System.nanoTime();
+
+        Object[] fence = firstCalls(
+                        new HandedOverLease(now, now, now + Duration.ofHours(1).toNanos()))
+                .get("fence");
+        assertThat(((GracePeriod) Objects.requireNonNull(fence)[1]).remainingNanos())
+                .isPositive();
+    }
+
+    /** Runs the hook on a primary whose first probe times out. Returns the arguments of the first call of each engine method. */
+    private Map<String, Object[]> firstCalls(HandedOverLease lease) {
+        Map<String, Object[]> calls = new HashMap<>();
+        Engine target = new MemoryEngine(fleet, primary);
+        Engine engine = (Engine) Proxy.newProxyInstance(
+                Engine.class.getClassLoader(), new Class<?>[] {Engine.class}, (proxy, method, arguments) -> {
+                    boolean first = calls.putIfAbsent(method.getName(), arguments) == null;
+                    return first && method.getName().equals("observe")
+                            ? Observation.ofState(ServerState.HUNG, "the login has timed out", "1")
+                            : method.invoke(target, arguments);
+                });
+        StopHook.fence(engine, MarkerFile.replication(stateDirectory), TIMEOUT, TIMEOUT, TIMEOUT, lease, () -> false);
+        return calls;
     }
 
     @Test

@@ -266,7 +266,7 @@ final class SimAgent extends SimAgentProcess {
         AgentCore agentCore = Objects.requireNonNull(core, "only a running agent can shut down");
         Step.Fence fence = agentCore.fenceBeforeStop(clock());
         leaseExpiry = agentCore.leaseEndNanos();
-        fenceGraceNanos = agentCore.fenceGraceNanos();
+        fenceGraceNanos = agentCore.handoverGraceNanos();
         stop("graceful shutdown" + (fence == null ? "" : ", after a fence: " + fence.reason()));
         return fence != null;
     }
