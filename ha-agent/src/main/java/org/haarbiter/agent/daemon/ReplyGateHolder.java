@@ -153,7 +153,7 @@ final class ReplyGateHolder {
     /** A reload of the firewall usually deletes all tables. */
     private void reinstallIfMissing() {
         ReplyGate installed = gate;
-        if (installed != null && !ReplyGate.exists(installed.server())) {
+        if (installed != null && ReplyGate.isAbsent(installed.server())) {
             LOG.warn("the nftables table for {} was deleted, probably by a reload of the firewall", address);
             endRenewals();
             install();

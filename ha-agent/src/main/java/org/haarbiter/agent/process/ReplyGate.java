@@ -103,6 +103,11 @@ public final class ReplyGate implements Closeable {
         return request(message(GET_TABLE, REQUEST, FAMILY_INET, table(server))) == 0;
     }
 
+    /** True if the kernel says that this server has no gate. False after an error, such as a lack of file descriptors. */
+    public static boolean isAbsent(InetSocketAddress server) {
+        return request(message(GET_TABLE, REQUEST, FAMILY_INET, table(server))) == LibC.ENOENT;
+    }
+
     /** Removes the server's gate, if any. TCP then delivers the replies that it has withheld, unless their connections were reset. */
     public static void remove(InetSocketAddress server) throws IOException {
         commit(deletion(server));
