@@ -210,6 +210,7 @@ class PausesIT {
         cluster.agent(other).terminate();
         cluster.agent(other).awaitExit(TIMEOUT);
         assertThat(hasGate(cluster, successor)).isFalse();
+        cluster.agent(other).start();
     }
 
     @Test
