@@ -79,7 +79,9 @@ final class TutorialHosts implements AutoCloseable {
         host(n).skipMasterClassArchive();
         // These only slow down the installation of local packages.
         host(n).runChecked("rm -rf /var/lib/apt/lists/* /etc/apt/apt.conf.d/* /var/lib/man-db/auto-update");
-        host(n).runChecked("hostname db-" + n + "; for n in 1 2 3 4; do echo 10.0.1.2$n db-$n; done >>/etc/hosts;"
+        // The name must survive a reboot, because MySQL names its relay logs after it.
+        host(n).runChecked("echo db-" + n
+                + " >/etc/hostname; hostname -F /etc/hostname; for n in 1 2 3 4; do echo 10.0.1.2$n db-$n; done >>/etc/hosts;"
                 + " echo 127.0.0.1 localhost >>/etc/hosts");
     }
 
