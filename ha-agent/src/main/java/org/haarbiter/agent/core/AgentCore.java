@@ -26,6 +26,7 @@ import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.RoleGoal;
 import org.haarbiter.common.model.ServerKill;
 import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.StateCause;
 import org.haarbiter.common.model.TargetRole;
 import org.jspecify.annotations.Nullable;
 
@@ -71,6 +72,7 @@ public final class AgentCore {
     private EpochStamp stamp;
     private String exitedInstance = "";
     private String exitEvidence = "";
+    private boolean exitedDuringFence;
 
     private String errantTransactions = "";
     private boolean stopping;
@@ -205,6 +207,7 @@ public final class AgentCore {
             }
         }
         if (after.state() == ServerState.DEAD && before.state() != ServerState.DEAD) {
+            exitedDuringFence = reconciler.isFencing();
             onProcessExited();
         }
     }
@@ -223,6 +226,9 @@ public final class AgentCore {
         }
         exitedInstance = instance;
         exitEvidence = evidence;
+        if (last.state() != ServerState.DEAD) {
+            exitedDuringFence = reconciler.isFencing();
+        }
         heartbeats.onProcessChanged();
         onProcessExited();
         lastObservation = last.withState(ServerState.DEAD, evidence, last.sourceLastSeenMillis());
@@ -782,12 +788,14 @@ public final class AgentCore {
         EnforcementState state = reconciler.state();
         DataValidity validity = reconciler.validity(server, currentGoal);
         boolean valid = validity == DataValidity.VALID;
-        String detail =
-                server.state() == ServerState.DEAD && server.detail().isEmpty() ? exitEvidence : server.detail();
+        boolean dead = server.state() == ServerState.DEAD;
+        String detail = dead && server.detail().isEmpty() ? exitEvidence : server.detail();
+        StateCause cause = server.server().cause();
         return new MemberReport(
                 reportIdentity,
                 server.server()
                         .withState(server.state(), detail)
+                        .withCause(dead && exitedDuringFence && cause == StateCause.OTHER ? StateCause.FENCE : cause)
                         .withWritable(server.writable() || state.writableEpoch() > 0),
                 server.replication(),
                 new MemberReport.Epochs(

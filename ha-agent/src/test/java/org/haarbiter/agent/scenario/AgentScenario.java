@@ -31,6 +31,7 @@ import org.haarbiter.common.model.PreparationTask.Action;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.RoleGoal;
 import org.haarbiter.common.model.ServerChange.Purpose;
+import org.haarbiter.common.model.StateCause;
 import org.haarbiter.common.model.TargetRole;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.scenario.ScenarioFile;
@@ -316,6 +317,7 @@ final class AgentScenario {
         MemberReport report = heartbeat.report();
         print("heartbeat " + sequence + ": " + report.state().name().toLowerCase(Locale.ROOT)
                 + (report.detail().isEmpty() ? "" : " (" + report.detail() + ")")
+                + (report.server().cause() == StateCause.FENCE ? " during a fence" : "")
                 + (report.writable() ? ", possibly writable" : "")
                 + (report.receiving() ? ", receiving" : "")
                 + (report.agentStatus().acksDisabled() ? ", acks disabled" : "")

@@ -9,5 +9,7 @@ public enum StateCause {
     /** Its disk has failed or does not respond. */
     DISK,
     /** The known process is dead, and its successor rejects the agent, which can neither identify nor fence it. */
-    LOGIN_REJECTED
+    LOGIN_REJECTED,
+    /** The process exited during a fence, which kills a server that responds too late. That is no evidence of a crash. */
+    FENCE
 }

@@ -486,7 +486,8 @@ public final class MessageDecoder {
             case CAUSE_FROZEN -> StateCause.FROZEN;
             case CAUSE_DISK -> StateCause.DISK;
             case CAUSE_LOGIN_REJECTED -> StateCause.LOGIN_REJECTED;
-            case UNRECOGNIZED -> throw new WireException("report.state_cause", message.getStateCauseValue(), "0 to 3");
+            case CAUSE_FENCE -> StateCause.FENCE;
+            case UNRECOGNIZED -> throw new WireException("report.state_cause", message.getStateCauseValue(), "0 to 4");
         };
     }
 

@@ -471,6 +471,7 @@ public final class MessageEncoder {
             case FROZEN -> StateCauseMessage.CAUSE_FROZEN;
             case DISK -> StateCauseMessage.CAUSE_DISK;
             case LOGIN_REJECTED -> StateCauseMessage.CAUSE_LOGIN_REJECTED;
+            case FENCE -> StateCauseMessage.CAUSE_FENCE;
         };
     }
 

@@ -3,6 +3,7 @@ package org.haarbiter.master.core.rules;
 import java.util.List;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.StateCause;
 import org.haarbiter.common.model.SwitchoverRequest;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.Nanos;
@@ -89,10 +90,12 @@ final class FailoverInitiator {
     }
 
     private static boolean countsTowardsCooldown(GroupSnapshot snapshot, Trigger trigger) {
-        // Like an unreachable host, a lost carrier says nothing about the next primary.
+        ReceivedReport primary = snapshot.reportOf(snapshot.adopted().primary());
+        // Like an unreachable host, an expired lease or a lost carrier says nothing about the next primary.
         return trigger.countsTowardsCooldown()
                 && (!trigger.isSuspicion() || snapshot.isUnexplainedHang(trigger))
                 && !isPlannedStop(snapshot)
+                && (primary == null || primary.report().server().cause() != StateCause.FENCE)
                 && !IsolationCheck.hasLostCarrier(snapshot);
     }
 
