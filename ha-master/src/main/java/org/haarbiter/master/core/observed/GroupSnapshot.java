@@ -627,11 +627,8 @@ public record GroupSnapshot(
             // A restarted server starts read-only, so its later reports do not imply later writes.
             return processEndNanos(lastReport.since().fencedNanos());
         }
-        // A pause moves the start of the lag, so one that follows the fence must move its end too.
         return current.phase() instanceof Phase.Sealing && lastReport.isFenced(current.epoch())
-                ? Math.min(
-                        lastReport.arrivedNanos(),
-                        lastReport.since().fencedEpochNanos() + positions().pausedNanos())
+                ? lastReport.since().fencedEpochNanos()
                 : lastReport.arrivedNanos();
     }
 
