@@ -149,11 +149,12 @@ public final class ProcessWatch implements AutoCloseable {
                 return;
             }
             lastNotified = process;
+            // A concurrent recheck must not return before the listener knows of the exit.
+            listener.onExit(process.instance(), exitReason);
             if (watched == process) {
                 watched = null;
             }
         }
-        listener.onExit(process.instance(), exitReason);
     }
 
     /** Stops the thread. */

@@ -130,7 +130,7 @@ public final class NodeReportAggregator {
                     : base.ofCluster(
                             ServerState.DEAD,
                             TextSanitizer.truncate(String.join("; ", exitDetails), WireLimits.MAX_TEXT),
-                            StateCause.OTHER,
+                            report.server().cause() == StateCause.FENCE ? StateCause.FENCE : StateCause.OTHER,
                             minAcceptedTerm,
                             Set.of(),
                             Stream.concat(
