@@ -617,19 +617,24 @@ public record GroupSnapshot(
     private long lastPossibleWriteNanos() {
         Group current = adopted();
         ReceivedReport lastReport = reports.get(current.primary());
-        if (lastReport == null || !(primaryExited() || isFresh(current.primary()))) {
+        if (lastReport == null) {
             return lastLeaseEndNanos();
         }
+        long endNanos;
         if (primaryExited()) {
-            return processEndNanos(lastReport.since().stateNanos());
-        }
-        if (primaryRestarted() && !lastReport.report().writable()) {
+            endNanos = processEndNanos(lastReport.since().stateNanos());
+        } else if (!isFresh(current.primary())) {
+            endNanos = lastLeaseEndNanos();
+        } else if (primaryRestarted() && !lastReport.report().writable()) {
             // A restarted server starts read-only, so its later reports do not imply later writes.
-            return processEndNanos(lastReport.since().fencedNanos());
+            endNanos = processEndNanos(lastReport.since().fencedNanos());
+        } else {
+            endNanos = lastReport.arrivedNanos();
         }
+        // The fence is final, whatever happens to the server afterwards.
         return current.phase() instanceof Phase.Sealing && lastReport.isFenced(current.epoch())
-                ? lastReport.since().fencedEpochNanos()
-                : lastReport.arrivedNanos();
+                ? Math.min(endNanos, lastReport.since().fencedEpochNanos())
+                : endNanos;
     }
 
     /**
