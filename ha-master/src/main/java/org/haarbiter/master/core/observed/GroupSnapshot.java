@@ -631,8 +631,11 @@ public record GroupSnapshot(
         } else {
             endNanos = lastReport.arrivedNanos();
         }
-        // The fence is final, whatever happens to the server afterwards.
-        return current.phase() instanceof Phase.Sealing && lastReport.isFenced(current.epoch())
+        // The fence is final, whatever happens to the server afterwards. That of a clone says nothing about its
+        // original.
+        return current.phase() instanceof Phase.Sealing
+                        && lastReport.isFenced(current.epoch())
+                        && !lastReport.mayBeClone(current)
                 ? Math.min(endNanos, lastReport.since().fencedEpochNanos())
                 : endNanos;
     }
