@@ -2,6 +2,7 @@ package org.haarbiter.sim;
 
 import java.util.Objects;
 import java.util.TreeMap;
+import org.haarbiter.agent.core.Step;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.model.WatchdogStatus;
 import org.haarbiter.common.model.position.ReplicationProtocol;
@@ -9,6 +10,7 @@ import org.haarbiter.master.core.observed.QuorumLossPolicy;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.PromotionPolicy;
+import org.haarbiter.master.core.state.RebuildPolicy;
 import org.haarbiter.master.core.state.SitePolicy;
 import org.haarbiter.master.core.state.Survival;
 
@@ -17,7 +19,7 @@ import org.haarbiter.master.core.state.Survival;
  * thousands, and any change of the simulator moves that seed.
  */
 final class ScriptedFaults {
-    /** The seeds of {@link SeedRange#SCRIPTED} take these in turn. */
+    /** The order determines the seeds, so add a new script at the end. */
     enum Script {
         /** A Redis primary restarts while the masters reach no replica. */
         REDIS_PRIMARY_RESTARTS(Engines.REDIS),
@@ -38,7 +40,29 @@ final class ScriptedFaults {
         /** The process of a primary without acks is paused while its replicas are behind, until just before it would be killed. */
         PROCESS_PAUSES(Engines.ANY),
         /** The agent of a primary without acks freezes, and its host is partitioned. */
-        AGENT_FREEZES(Engines.SQL);
+        AGENT_FREEZES(Engines.SQL),
+        /** A primary without acks is partitioned while late responses are in flight, and an operator replaces it at once. */
+        RESPONSES_ARRIVE_LATE(Engines.SQL),
+        /** A primary without acks is partitioned during a leader change, and an operator replaces it at once. */
+        LEADER_CHANGES(Engines.SQL),
+        /** A candidate is partitioned while it applies its backlog, and finishes after another member has become writable. */
+        REPLACED_CANDIDATE_CATCHES_UP(Engines.SQL),
+        /** A candidate that lacks acknowledged writes is partitioned until its failover is superseded, and is selected again. */
+        LAGGING_CANDIDATE_RETURNS(Engines.SQL),
+        /** The primary exits, and so does the only replica with its last writes before it is sealed. */
+        HOLDER_EXITS_BEFORE_SEAL(Engines.SQL, Policy.LOSSLESS, 3, Probing.PLAIN),
+        /** The primary exits, and so does the only replica with its last writes once it is selected. */
+        HOLDER_EXITS_AS_CANDIDATE(Engines.MYSQL, Policy.LOSSLESS, 3, Probing.PLAIN),
+        /** All replicas hang, so that they stay connected but receive nothing. */
+        REPLICAS_HANG(Engines.MARIADB, Policy.LOSSLESS, 3, Probing.PLAIN),
+        /** A partitioned primary returns with errant transactions, and an operator pauses the group during its rebuild. */
+        REBUILD_IS_PAUSED(Engines.MYSQL, Policy.LOSSLESS.withRebuild(RebuildPolicy.AUTOMATIC), 3, Probing.PLAIN);
+
+        /** The number of scripts that the seeds of {@link SeedRange#SCRIPTED} take in turn. */
+        private static final int FIRST_SCRIPTS = 10;
+
+        /** The distance between a later script's seeds. It is fixed, so that a new script moves none of them. */
+        private static final int LATER_STEP = 100;
 
         private final Engines engines;
         private final Policy policy;
@@ -58,7 +82,22 @@ final class ScriptedFaults {
         }
 
         static Script of(long seed) {
-            return values()[(int) ((seed - SeedRange.SCRIPTED.firstSeed) % values().length)];
+            SeedRange range = SeedRange.of(seed);
+            int index = (int) (seed - range.firstSeed);
+            return range == SeedRange.SCRIPTED
+                    ? values()[index % FIRST_SCRIPTS]
+                    : values()[FIRST_SCRIPTS + index % LATER_STEP % (values().length - FIRST_SCRIPTS)];
+        }
+
+        long firstSeed() {
+            return ordinal() < FIRST_SCRIPTS
+                    ? SeedRange.SCRIPTED.firstSeed + ordinal()
+                    : SeedRange.MORE_SCRIPTS.firstSeed + ordinal() - FIRST_SCRIPTS;
+        }
+
+        /** The distance between this script's seeds. */
+        int step() {
+            return ordinal() < FIRST_SCRIPTS ? FIRST_SCRIPTS : LATER_STEP;
         }
 
         World.Config config(SeededRandom random) {
@@ -82,6 +121,7 @@ final class ScriptedFaults {
     private enum Engines {
         REDIS,
         MYSQL,
+        MARIADB,
         SQL,
         ANY;
 
@@ -90,6 +130,7 @@ final class ScriptedFaults {
             return switch (this) {
                 case REDIS -> ReplicationProtocol.REDIS;
                 case MYSQL -> ReplicationProtocol.MYSQL;
+                case MARIADB -> ReplicationProtocol.MARIADB;
                 case SQL -> sql;
                 case ANY -> random.percent(50) ? ReplicationProtocol.REDIS : sql;
             };
@@ -144,13 +185,7 @@ final class ScriptedFaults {
             }
             case SHORT_LEASE_EXPIRES -> {
                 faults.isolate(primary.name, false);
-                for (int millis = 0; millis < 1_000; millis += 100) {
-                    schedule(
-                            millis,
-                            millis + 100,
-                            () -> world.command(
-                                    new AdminCommand.Failover(group.name, null, false, 0, "operator", "now")));
-                }
+                requestFailovers(group);
             }
             case BUSY_PRIMARY_LOSES_AGENT -> {
                 primary.probeFault = new ProbeFaults.Fault(ProbeFaults.Kind.STALLED, END_NANOS);
@@ -208,7 +243,107 @@ final class ScriptedFaults {
                         () -> world.command(new AdminCommand.Fence(group.name, first.name, 0, "operator", "repair")));
                 schedule(2_000, 4_000, () -> world.bootIfDown(second));
             }
+            case RESPONSES_ARRIVE_LATE -> {
+                long delayNanos = random.millis(550, 650);
+                world.masters.forEach(master -> world.network.setDelay(master.name, primary.name, delayNanos));
+                schedule(200, 300, () -> {
+                    faults.isolate(primary.name, false);
+                    requestFailovers(group);
+                });
+            }
+            case LEADER_CHANGES -> {
+                SimMaster next = world.masters.stream()
+                        .filter(master -> !master.isLeader())
+                        .findFirst()
+                        .orElseThrow();
+                // Otherwise it would respond to the primary's last heartbeat, and wait for that lease.
+                world.network.cut(primary.name, next.name, false);
+                schedule(1_000, 1_200, () -> {
+                    faults.isolate(primary.name, false);
+                    next.campaignNow();
+                    requestFailovers(group);
+                });
+            }
+            case REPLACED_CANDIDATE_CATCHES_UP -> {
+                first.applyLagNanos = random.millis(3_000, 4_000);
+                second.applyLagNanos = first.applyLagNanos;
+                group.agent(first.name).slowFences = false;
+                world.network.cut(primary.name, second.name, false);
+                schedule(100, 200, () -> primary.crash("killed"));
+                onFirstStep(first, Step.Promote.class, () -> {
+                    faults.isolate(first.name, false);
+                    second.applyNow();
+                    schedule(
+                            600,
+                            700,
+                            () -> world.command(
+                                    new AdminCommand.Promote(group.name, second.name, true, 0, "operator", "now")));
+                    // After its lease, and before the step's timeout.
+                    schedule(1_600, 1_800, first::applyNow);
+                });
+            }
+            case LAGGING_CANDIDATE_RETURNS -> {
+                first.applyLagNanos = random.millis(3_500, 4_000);
+                second.crash("killed");
+                schedule(100, 200, () -> world.network.cut(primary.name, first.name, false));
+                schedule(300, 400, () -> primary.crash("killed"));
+                onFirstStep(first, Step.Promote.class, () -> {
+                    faults.cutFromMasters(first);
+                    // A candidate gets four heartbeat timeouts.
+                    schedule(
+                            2_200,
+                            2_400,
+                            () -> world.masters.forEach(master -> {
+                                world.network.heal(first.name, master.name);
+                                world.network.heal(master.name, first.name);
+                            }));
+                });
+            }
+            case HOLDER_EXITS_BEFORE_SEAL -> losePrimaryAndHolder(primary, first, second, Step.Seal.class);
+            case HOLDER_EXITS_AS_CANDIDATE -> losePrimaryAndHolder(primary, first, second, Step.Promote.class);
+            case REPLICAS_HANG -> {
+                faults.hang(first, random.millis(2_000, 3_000));
+                faults.hang(second, random.millis(2_000, 3_000));
+            }
+            case REBUILD_IS_PAUSED -> {
+                faults.isolate(primary.name, false);
+                schedule(1_500, 2_000, faults::heal);
+                onFirstStep(
+                        primary,
+                        Step.Rebuild.class,
+                        () -> world.command(new AdminCommand.Pause(group.name, null, 1_000, "operator", "test")));
+            }
         }
+    }
+
+    /** Lets only the holder receive the primary's last writes. The primary then exits, and the holder follows at the given step. */
+    private void losePrimaryAndHolder(
+            SimServer primary, SimServer holder, SimServer other, Class<? extends Step> step) {
+        world.network.cut(primary.name, other.name, false);
+        world.network.cut(holder.name, other.name, false);
+        schedule(100, 300, () -> primary.crash("killed"));
+        onFirstStep(holder, step, () -> holder.crash("killed"));
+    }
+
+    /** An operator requests a failover ten times within a second. */
+    private void requestFailovers(SimGroup group) {
+        for (int millis = 0; millis < 1_000; millis += 100) {
+            schedule(
+                    millis,
+                    millis + 100,
+                    () -> world.command(new AdminCommand.Failover(group.name, null, false, 0, "operator", "now")));
+        }
+    }
+
+    /** Runs the action once, when the server's agent starts a step of this kind, even after the faults have healed. */
+    private void onFirstStep(SimServer server, Class<? extends Step> kind, Runnable action) {
+        SimAgent agent = server.group.agent(server.name);
+        agent.onStep = step -> {
+            if (kind.isInstance(step)) {
+                agent.onStep = later -> {};
+                world.eventQueue.schedule(0, action);
+            }
+        };
     }
 
     private void restart(SimServer server) {

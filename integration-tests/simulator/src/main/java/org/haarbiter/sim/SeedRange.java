@@ -12,8 +12,10 @@ enum SeedRange {
     UNATTENDED(700_000_001),
     /** {@link LyingAgentSimulation}. */
     LYING_AGENT(800_000_001),
-    /** {@link ScriptedFaults}. */
+    /** The first ten scripts of {@link ScriptedFaults}. */
     SCRIPTED(900_000_001),
+    /** Its other scripts. */
+    MORE_SCRIPTS(950_000_001),
     /** {@link ShardSimulation} with leases. */
     LEASED_REDIS_CLUSTER(1_000_000_001),
     /** {@link ShardSimulation} without leases. */

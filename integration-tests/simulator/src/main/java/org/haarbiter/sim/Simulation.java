@@ -116,7 +116,7 @@ public final class Simulation {
         return switch (range) {
             case GENERAL, REBUILDS, COMBINED, UNATTENDED, STOPPED_REPLICAS ->
                 runGroups(seed, range, random, fleetSize, keepTrace);
-            case SCRIPTED -> {
+            case SCRIPTED, MORE_SCRIPTS -> {
                 ScriptedFaults.Script script = ScriptedFaults.Script.of(seed);
                 World world = new World(script.config(random), random.split("world"), keepTrace);
                 yield run(seed, world, keepTrace, () -> {

@@ -7,7 +7,6 @@ import static org.haarbiter.sim.MutantRunner.model;
 import static org.haarbiter.sim.MutantRunner.sim;
 
 import java.util.List;
-import java.util.stream.LongStream;
 import org.haarbiter.sim.MutantRunner.Mutant;
 import org.haarbiter.sim.ScriptedFaults.Script;
 import org.haarbiter.sim.Simulation.ExtraFaults;
@@ -56,12 +55,8 @@ final class MutantCatalog {
             String file,
             String original,
             String replacement) {
-        long firstSeed = LongStream.iterate(SeedRange.SCRIPTED.firstSeed, seed -> seed + 1)
-                .filter(seed -> Script.of(seed) == script)
-                .findFirst()
-                .orElseThrow();
         return new Mutant(
-                description, file, List.of(original, replacement), firstSeed, Script.values().length, 200, invariant);
+                description, file, List.of(original, replacement), script.firstSeed(), script.step(), 200, invariant);
     }
 
     /** A mutant that understates what a switch loses. */
@@ -159,12 +154,12 @@ final class MutantCatalog {
                     master("rules/LostAckCheck"),
                     "holders >= report.requiredAcks()",
                     "holders < 0"),
-            new Mutant(
+            mutant(
+                    Script.REPLICAS_HANG,
                     "stalled commits are released although no replica has them",
                     master("rules/LostAckCheck"),
-                    List.of("holders >= report.requiredAcks()", "holders >= 0"),
-                    1,
-                    2_000),
+                    "holders >= report.requiredAcks()",
+                    "holders >= 0"),
             mutant(
                     SeedRange.STOPPED_REPLICAS,
                     "a restarted agent undoes an operator's stop",
@@ -220,7 +215,13 @@ final class MutantCatalog {
                     "the promotion of a lagging replica claims no loss",
                     "DataLoss.bounded(policy.maxLagMillis()) : DataLoss.UNKNOWN",
                     "DataLoss.NONE : DataLoss.NONE"),
-            claimMutant("a switch omits the loss of the one that it has superseded", "earlier.plus(loss)", "loss"),
+            mutant(
+                    Script.LAGGING_CANDIDATE_RETURNS,
+                    "a switch omits the loss of the one that it has superseded",
+                    InvariantChecker.FALSE_CLAIM,
+                    master("rules/ProofBuilder"),
+                    "earlier.plus(loss)",
+                    "loss"),
             mutant(
                     Script.SHORT_LEASE_EXPIRES,
                     "the leader grants a longer lease than it waits for",
@@ -242,7 +243,7 @@ final class MutantCatalog {
                     "|| keepsEarlierProof(current, member)",
                     ""),
             mutant(
-                    SeedRange.REBUILDS,
+                    Script.REBUILD_IS_PAUSED,
                     "a stopped rebuild releases its slot while its agent transfers data",
                     InvariantChecker.REBUILDS_LIMITED,
                     master("rules/RebuildRules"),
@@ -390,7 +391,7 @@ final class MutantCatalog {
                     "if (keepsMinPosition(current, next)) {",
                     "if (current.protocol().positionHasWaitingCommits()) {"),
             mutant(
-                    Script.LINK_PAUSES,
+                    Script.PROCESS_PAUSES,
                     "a group that can lose writes does not wait for a paused primary",
                     InvariantChecker.PAUSE_LOSES,
                     master("rules/FailoverInitiator"),
@@ -498,11 +499,11 @@ final class MutantCatalog {
                     "                .filter(part -> !id.isEmpty())\n",
                     12_000),
             mutant(
+                    Script.HOLDER_EXITS_BEFORE_SEAL,
                     "after a full restart, a member is promoted before all members are back",
                     master("rules/LosslessProof"),
                     "if (lastReport == null || lastReport.report().data().empty()) {\n                return List.of();",
-                    "if (lastReport == null || lastReport.report().data().empty()) {\n                continue;",
-                    12_000),
+                    "if (lastReport == null || lastReport.report().data().empty()) {\n                continue;"),
             mutant(
                     "a recovered member never returns to the read records",
                     master("rules/ServingSelector"),
@@ -534,23 +535,23 @@ final class MutantCatalog {
                     "inOtherSites.isEmpty() || unreachablePrimaries >= 0",
                     12_000),
             mutant(
+                    Script.REPLACED_CANDIDATE_CATCHES_UP,
                     "writes are enabled without a final lease check",
                     sim("SimAgent"),
                     "if (!running.core.hasLease(promote.epoch(), clock())) {",
-                    "if (promote.epoch() < 0) {",
-                    12_000),
+                    "if (promote.epoch() < 0) {"),
             mutant(
+                    Script.RESPONSES_ARRIVE_LATE,
                     "a lease counts from the receipt of the response",
                     agent("AgentCore"),
                     "sentNanos + AgentTimeouts.nanos(newGoal.leaseMillis())",
-                    "clock.nanos() + AgentTimeouts.nanos(newGoal.leaseMillis())",
-                    12_000),
+                    "clock.nanos() + AgentTimeouts.nanos(newGoal.leaseMillis())"),
             mutant(
+                    Script.SHORT_LEASE_EXPIRES,
                     "a lease never expires",
                     agent("WriteLease"),
                     "&& nowNanos < current.endNanos()",
-                    "&& nowNanos - 1_000_000_000_000L < current.endNanos()",
-                    12_000),
+                    "&& nowNanos - 1_000_000_000_000L < current.endNanos()"),
             mutant(
                     "a heartbeat response is sent without confirming leadership",
                     master("HeartbeatResponder"),
@@ -558,11 +559,11 @@ final class MutantCatalog {
                     "            respond(pending);\n",
                     12_000),
             mutant(
+                    Script.LEADER_CHANGES,
                     "a new leader does not wait for the previous leader's leases to expire",
                     master("observed/GroupSnapshot"),
                     "grantedNanos == null ? leadership.leaderSinceNanos() : Math.max(grantedNanos, leadership.leaderSinceNanos())",
-                    "grantedNanos == null ? leadership.leaderSinceNanos() - settings.leaseWaitNanos() : grantedNanos",
-                    12_000),
+                    "grantedNanos == null ? leadership.leaderSinceNanos() - settings.leaseWaitNanos() : grantedNanos"),
             mutant(
                     "the leader waits only half a lease period",
                     master("observed/RuleSettings"),
@@ -585,11 +586,11 @@ final class MutantCatalog {
                     "return Math.max(1, syncSet().size() - primaryTerm.requiredAcks());",
                     12_000),
             mutant(
+                    Script.HOLDER_EXITS_AS_CANDIDATE,
                     "the candidate need not have reached the minimum position",
                     master("rules/SelectionByAcks"),
                     ".filter(replica -> replica.received().covers(minPosition))",
-                    "",
-                    12_000),
+                    ""),
             mutant(
                     "the required acks are decreased before the change is logged",
                     master("rules/GoalPlanner"),
