@@ -56,6 +56,8 @@ final class InvariantChecker {
 
     static final String UNDER_REPLICATED = "4 acknowledged writes stay replicated";
 
+    static final String BEYOND_BOUND = "3 data loss is within the bound";
+
     static final String FALSE_CLAIM = "5 a switch admits its loss";
 
     static final String RESTORED_PROMOTED = "25 a restored member erases no replica";
@@ -64,6 +66,7 @@ final class InvariantChecker {
     static final String WRITE_ERASED = "27 an automatic rebuild erases no acknowledged write";
     static final String NEEDLESS_RESTART = "29 waiting commits cost only a replaced primary a restart";
     static final String PAUSE_LOSES = "33 a short pause loses no write";
+    static final String NOT_MOST_ADVANCED = "36 a failover keeps what a sealed replica has";
     static final String REBUILDS_LIMITED = "28 concurrent rebuilds are limited";
 
     private static final long REPLICA_WAIT_NANOS = 9_900_000_000L;
@@ -580,6 +583,20 @@ final class InvariantChecker {
         }
     }
 
+    /** Checks that the latest writer has a write that a healthy replica had received before the failover, whatever the group's policy. */
+    void checkWriterHas(SimGroup group, SimServer replica, long transaction) {
+        GroupHistory history = history(group.name);
+        SimServer writer = history.lastAckServer;
+        // A failover does not wait longer for a replica's seal. The margin covers clock drift.
+        boolean awaited = history.choiceNanos < world.ruleSettings.replicaWaitMillis() * 990_000L;
+        if (awaited && writer != null && !writer.contains(transaction)) {
+            throw violation(
+                    NOT_MOST_ADVANCED,
+                    writer.name + " lacks " + SimServer.format(transaction) + ", which " + replica.name
+                            + " had received");
+        }
+    }
+
     /** Checks that a server that is about to be erased has no acknowledged write that every other server lacks. */
     void checkErasable(SimServer server) {
         GroupHistory history = history(server.group.name);
@@ -699,7 +716,7 @@ final class InvariantChecker {
             long oldest = lost.get(0).nanos();
             if (newest - oldest > (maxLagMillis + BOUND_SLACK_MILLIS) * 1_000_000L) {
                 throw violation(
-                        "3 data loss is within the bound",
+                        BEYOND_BOUND,
                         server.name + " became writable at epoch " + epoch + " and lost acknowledged writes spanning "
                                 + (newest - oldest) / 1_000_000 + " ms (the limit is " + maxLagMillis + ")");
             }

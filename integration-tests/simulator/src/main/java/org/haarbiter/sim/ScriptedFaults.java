@@ -1,13 +1,20 @@
 package org.haarbiter.sim;
 
+import java.util.List;
 import java.util.Objects;
 import java.util.TreeMap;
 import org.haarbiter.agent.core.Step;
+import org.haarbiter.agent.engine.ReplicationThreads;
 import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.common.model.SwitchoverRequest;
 import org.haarbiter.common.model.WatchdogStatus;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.master.core.observed.QuorumLossPolicy;
+import org.haarbiter.master.core.state.DrillPolicy;
+import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
+import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.PromotionPolicy;
 import org.haarbiter.master.core.state.RebuildPolicy;
@@ -19,6 +26,18 @@ import org.haarbiter.master.core.state.Survival;
  * thousands, and any change of the simulator moves that seed.
  */
 final class ScriptedFaults {
+    /** A little above the lowest lag limit that the simulator's timing allows. */
+    private static final Policy BOUNDED = new Policy(
+            Durability.BOUNDED,
+            1_700,
+            0,
+            NoSyncReplicaPolicy.WAIT,
+            Policy.DEFAULT_PRIORITY,
+            DrillPolicy.KILL,
+            PromotionPolicy.DEFAULT,
+            RebuildPolicy.MANUAL,
+            Survival.AUTO);
+
     /** The order determines the seeds, so add a new script at the end. */
     enum Script {
         /** A Redis primary restarts while the masters reach no replica. */
@@ -56,7 +75,15 @@ final class ScriptedFaults {
         /** All replicas hang, so that they stay connected but receive nothing. */
         REPLICAS_HANG(Engines.MARIADB, Policy.LOSSLESS, 3, Probing.PLAIN),
         /** A partitioned primary returns with errant transactions, and an operator pauses the group during its rebuild. */
-        REBUILD_IS_PAUSED(Engines.MYSQL, Policy.LOSSLESS.withRebuild(RebuildPolicy.AUTOMATIC), 3, Probing.PLAIN);
+        REBUILD_IS_PAUSED(Engines.MYSQL, Policy.LOSSLESS.withRebuild(RebuildPolicy.AUTOMATIC), 3, Probing.PLAIN),
+        /** A primary that is cut off from its replicas hangs and is selected again. A client retries a commit that the promotion has completed. */
+        WAITING_COMMIT_IS_RETRIED(Engines.MARIADB, Policy.LOSSLESS, 3, Probing.PLAIN),
+        /** The data interface of a primary without acks has no carrier for about a lease. */
+        CARRIER_PAUSES(Engines.SQL),
+        /** A bounded group's replicas receive nothing while its primary writes on their lease. The primary is then partitioned. */
+        PEER_LEASE_OUTLASTS_LAG_LIMIT(Engines.SQL, BOUNDED, 3, Probing.PLAIN),
+        /** A primary without acks exits while the replica that has received the most has applied the least. */
+        ADVANCED_ASYNC_REPLICA_APPLIES_SLOWLY(Engines.SQL);
 
         /** The number of scripts that the seeds of {@link SeedRange#SCRIPTED} take in turn. */
         private static final int FIRST_SCRIPTS = 10;
@@ -313,7 +340,59 @@ final class ScriptedFaults {
                         Step.Rebuild.class,
                         () -> world.command(new AdminCommand.Pause(group.name, null, 1_000, "operator", "test")));
             }
+            case WAITING_COMMIT_IS_RETRIED -> {
+                group.agent(primary.name).slowFences = false;
+                world.network.cut(primary.name, first.name, false);
+                world.network.cut(primary.name, second.name, false);
+                schedule(100, 200, () -> faults.hang(primary, random.millis(500, 700)));
+                // With one sealed replica, no other member can be selected.
+                onFirstStep(first, Step.Seal.class, () -> faults.cutFromMasters(first));
+                onFirstStep(primary, Step.Promote.class, () -> retryAfterSwitch(primary, primary.lastTransaction()));
+            }
+            case CARRIER_PAUSES -> {
+                for (SimServer replica : List.of(first, second)) {
+                    world.network.cut(primary.name, replica.name, true);
+                    world.network.cut(replica.name, primary.name, true);
+                    replica.loseConnection();
+                }
+                // A request that precedes the replicas' reports would start a switchover.
+                schedule(300, 400, () -> group.agent(primary.name).switchoverRequest = SwitchoverRequest.NO_CARRIER);
+                schedule(800, 1_200, faults::heal);
+                schedule(4_500, 4_900, () -> world.invariants.checkNothingLost(group));
+            }
+            case PEER_LEASE_OUTLASTS_LAG_LIMIT -> {
+                first.stopReplication(ReplicationThreads.RECEIVER);
+                second.stopReplication(ReplicationThreads.RECEIVER);
+                faults.cutFromMasters(primary);
+                schedule(2_700, 3_000, () -> {
+                    faults.isolate(primary.name, false);
+                    first.startReplication();
+                    second.startReplication();
+                });
+            }
+            case ADVANCED_ASYNC_REPLICA_APPLIES_SLOWLY -> {
+                first.applyLagNanos = random.millis(1_000, 1_500);
+                schedule(200, 300, () -> world.network.cut(primary.name, second.name, false));
+                schedule(500, 700, () -> {
+                    long received = first.lastTransaction();
+                    primary.crash("killed");
+                    schedule(3_000, 3_500, () -> world.invariants.checkWriterHas(group, first, received));
+                });
+            }
         }
+    }
+
+    /** Once the switch has ended, a client retries a write that is visible on the primary. That changes no row, and succeeds without an ack. */
+    private void retryAfterSwitch(SimServer primary, long write) {
+        schedule(10, 20, () -> {
+            Group committed = Objects.requireNonNull(world.committed(primary.group));
+            if (!(committed.phase() instanceof Phase.Steady)) {
+                retryAfterSwitch(primary, write);
+            } else if (primary.writable && primary.isVisible(write)) {
+                world.count("waiting-commit-retried");
+                world.invariants.onAcknowledged(primary, write);
+            }
+        });
     }
 
     /** Lets only the holder receive the primary's last writes. The primary then exits, and the holder follows at the given step. */
