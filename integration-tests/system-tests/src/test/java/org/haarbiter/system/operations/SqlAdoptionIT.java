@@ -132,11 +132,16 @@ class SqlAdoptionIT {
         startGroup("twice", 4, Engine.MARIADB, MariadbServer::new, List.of("", "", ""));
         try (StickyWriter writer = startAgentsAndWriter()) {
             transition("adopt", writer);
+            // A replica that enters the sync set restarts its receiver, and a release is rejected meanwhile.
+            awaitSteady();
             transition("release", writer);
             assertNothingLost(writer, primary());
         }
         // Without writes, which would bring those GTIDs up to date.
         for (String command : List.of("adopt", "release")) {
+            if (command.equals("release")) {
+                awaitSteady();
+            }
             CommandOutput output = HactlRunner.capture(cluster, command, group, "--yes");
             assertThat(output.exitCode())
                     .as("%s%s", output, HactlRunner.capture(cluster, "check", group))
