@@ -646,6 +646,17 @@ final class MemberProblemFinder {
                             message
                                     + " Some may be lost writes: they succeeded without an ack, because a client cancelled a commit.");
         }
+        if (report.protocol().gtidBased()
+                && adoptedGroup.members().containsKey(report.member())
+                && report.sealedEpoch() != adoptedGroup.epoch()
+                && report.agentStatus().commandFailure().isEmpty()) {
+            // The seal restarts a server whose commits still wait for acks, which removes them.
+            return Problem.warning(
+                    ProblemCode.MEMBER_REJOINING,
+                    "The member stays fenced until its position is final. It has " + extra + ", which " + primary
+                            + " lacks.",
+                    "Wait: its agent removes commits that were never acknowledged.");
+        }
         return report.protocol().resyncsAutomatically()
                         && adoptedGroup.policy().rebuild() == RebuildPolicy.AUTOMATIC
                         && adoptedGroup.members().containsKey(report.member())
