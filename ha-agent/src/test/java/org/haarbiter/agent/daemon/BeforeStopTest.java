@@ -41,7 +41,7 @@ class BeforeStopTest {
         "agent-db ;, agent-db2 ;, no active unit",
         "PartOf=mariadb, PartOf=mysql, PartOf of",
         "ha-agent@db, ha-agent@orders, After of",
-        "User=, User=somebody-else, User of"
+        "User=, User=other-user, User of"
     })
     void unitMustRunBeforeThisAgentsServerStops(String original, String changed, @Nullable String expected)
             throws IOException {

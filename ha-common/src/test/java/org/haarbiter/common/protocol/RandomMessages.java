@@ -124,7 +124,7 @@ public final class RandomMessages {
                         text(200),
                         random.nextBoolean(),
                         random.nextBoolean() ? List.of() : List.of(new ServerKill(count(), text(200))),
-                        SwitchoverRequest.values()[random.nextInt(SwitchoverRequest.values().length)]),
+                        pick(SwitchoverRequest.values())),
                 new WatchdogStatus(pick(WatchdogStatus.Kind.values()), random.nextInt(100_000)),
                 kind.streamed() ? orNull(node()) : null,
                 random.nextBoolean()
@@ -212,7 +212,7 @@ public final class RandomMessages {
                         orNull(position(kind)),
                         orNull(position(kind)),
                         peers,
-                        NeededThreads.values()[random.nextInt(NeededThreads.values().length)]);
+                        pick(NeededThreads.values()));
             case SEALED -> new RoleGoal.Sealed(position(kind));
             case FENCED -> new RoleGoal.Fenced(orNull(position(kind)), random.nextBoolean());
             case DRAINED -> new RoleGoal.Drained();
