@@ -39,6 +39,7 @@ final class ScriptedFaults {
             Survival.AUTO);
 
     /** The order determines the seeds, so add a new script at the end. */
+    @SuppressWarnings("EnumOrdinal") // The order assigns the seeds.
     enum Script {
         /** A Redis primary restarts while the masters reach no replica. */
         REDIS_PRIMARY_RESTARTS(Engines.REDIS),
@@ -92,7 +93,10 @@ final class ScriptedFaults {
         private static final int LATER_STEP = 100;
 
         private final Engines engines;
+
+        @SuppressWarnings("ImmutableEnumChecker") // A record of immutable values.
         private final Policy policy;
+
         private final int members;
         private final Probing probing;
 

@@ -31,7 +31,7 @@ final class StoppedReplicaFaults {
             SimServer server = group.servers.get(random.nextInt(group.servers.size()));
             if (world.committed(group) != null && server.isResponsive() && server.isReplicating()) {
                 world.count("fault-replication-stopped");
-                server.stopReplication(ReplicationThreads.values()[1 + random.nextInt(3)]);
+                server.stopReplication(List.of(ReplicationThreads.values()).get(1 + random.nextInt(3)));
                 world.eventQueue.schedule(random.millis(200, 6_000), server::startReplication);
             }
             start();
