@@ -66,7 +66,7 @@ final class ReplyGateHolder {
         int intervalMillis = timing.heartbeatIntervalMillis();
         // A lease that is renewed on time outlasts the long timeout. The fence starts one short timeout before the
         // lease ends.
-        long longMillis = timing.minLeaseMillis() - Math.max(budgetMillis, 2 * intervalMillis);
+        long longMillis = (long) timing.minLeaseMillis() - Math.max(budgetMillis, 2 * intervalMillis);
         this.timeouts = new ReplyGate.Timeouts(longMillis, budgetMillis);
         this.renewalIntervalNanos = TimeUnit.MILLISECONDS.toNanos(budgetMillis) / RENEWALS_PER_SHORT_TIMEOUT;
         this.minLongLeaseNanos = TimeUnit.MILLISECONDS.toNanos(longMillis + intervalMillis / 2 - budgetMillis);
