@@ -257,6 +257,7 @@ final class AgentSupervisor {
     }
 
     /** Applies changed settings until the agent must stop. Returns the last settings that it has run with. */
+    @SuppressWarnings("ReferenceEquality") // The same instance shows that the failed attempt was already a retry.
     private Version runUntilReplaced(RunningAgent running, Version first) throws InterruptedException {
         Version current = first;
         AgentSettings requested = first.settings;

@@ -3,6 +3,7 @@ package org.haarbiter.agent.process;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.StandardProtocolFamily;
 import java.nio.channels.ServerSocketChannel;
@@ -16,7 +17,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 class ConnectionResetTest {
     @Test
     void countsClientsByPortOnlyWhileItSeesTheListener() throws IOException {
-        ServerSocketChannel listener = ServerSocketChannel.open().bind(new InetSocketAddress("127.0.0.1", 0));
+        ServerSocketChannel listener =
+                ServerSocketChannel.open().bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
         try (ConnectionReset connections =
                 new ConnectionReset(new HostPort("127.0.0.1", listener.socket().getLocalPort()))) {
             try (listener;
