@@ -44,6 +44,9 @@ final class StalledCommitGuard {
 
     private static final long AFTER_PAUSE_NANOS = 1_000_000_000;
 
+    /** A gap between two probes that indicates a pause. It exceeds the probe interval of the profile {@code wan}, 400 ms. */
+    private static final long PAUSE_GAP_NANOS = 450_000_000;
+
     /** A large transaction gets time for its transfer, at 100 Mbit/s. Otherwise a bulk load would always fail. */
     private static final long BYTES_PER_MILLI = 12_500;
 
@@ -101,7 +104,7 @@ final class StalledCommitGuard {
             long deadline)
             throws MysqlException {
         long now = System.nanoTime();
-        if (lastBytes >= 0 && now - checkedNanos >= STALL_MILLIS * 1_000_000) {
+        if (lastBytes >= 0 && now - checkedNanos >= PAUSE_GAP_NANOS) {
             afterPauseUntilNanos = now + AFTER_PAUSE_NANOS;
         }
         checkedNanos = now;
