@@ -25,7 +25,7 @@ Needs root: each host is a network namespace. Timelines, and the logs of failed 
                              SECONDS  the time until the fault is healed; hold, until the group has recovered despite it; or never
   --soak N                 Instead of random episodes, N pauses of 0.1 to 10 s, with a crash after every twentieth, by default in
                            north,north,north. Prints what they cost. N is a multiple of 20; 200 take about half an hour.
-  --query-timeout SECONDS  SQL clients cancel a slow statement with KILL QUERY (default: 1; 0 for never).
+  --query-timeout SECONDS  SQL clients cancel a slow statement with KILL QUERY (default: 1, or 3 with --soak; 0 for never).
   --automatic-rebuilds     Use the rebuild policy automatic also for a group in one site.
 
 The exit code is 0 if every episode passed, 1 if one failed, and 2 for an invalid option.

@@ -165,7 +165,10 @@ public final class ChaosMain implements Callable<Integer> {
     }
 
     private int queryTimeoutSeconds() {
-        return givenQueryTimeoutSeconds == null ? 1 : givenQueryTimeoutSeconds;
+        // A shorter timeout can expire between the end of a host's pause and its fence; see "Query timeouts on MariaDB"
+        // in guarantees.md.
+        int defaultSeconds = soakPauses == null ? 1 : 3;
+        return givenQueryTimeoutSeconds == null ? defaultSeconds : givenQueryTimeoutSeconds;
     }
 
     private Episode parse(String text) {
