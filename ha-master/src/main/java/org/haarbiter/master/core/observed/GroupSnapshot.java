@@ -617,7 +617,8 @@ public record GroupSnapshot(
     private long lastPossibleWriteNanos() {
         Group current = adopted();
         ReceivedReport lastReport = reports.get(current.primary());
-        if (lastReport == null) {
+        // A clone's report says nothing about its original.
+        if (lastReport == null || lastReport.mayBeClone(current)) {
             return lastLeaseEndNanos();
         }
         long endNanos;
@@ -633,9 +634,7 @@ public record GroupSnapshot(
         }
         // The fence is final, whatever happens to the server afterwards. That of a clone says nothing about its
         // original.
-        return current.phase() instanceof Phase.Sealing
-                        && lastReport.isFenced(current.epoch())
-                        && !lastReport.mayBeClone(current)
+        return current.phase() instanceof Phase.Sealing && lastReport.isFenced(current.epoch())
                 ? Math.min(endNanos, lastReport.since().fencedEpochNanos())
                 : endNanos;
     }
