@@ -355,8 +355,11 @@ class ProtocolChecksIT {
                 .replace("192.0.2.", "127.78.5.")
                 .replace("check:", "check:\n  interval-millis: 1000\n  rise: 1\n  fall: 2");
         String file = write(group + ".yaml", edit.apply(text));
-        // The servers are starting, so the request may time out.
-        awaitContains(() -> hactl("endpoint", "set", group, "--file", file, "--reason", "test"), "exit code 0");
+        // The servers are starting, so the request may time out, and still take effect.
+        Polling.await(group + " is set; logs in " + directory, TIMEOUT)
+                .pollInterval(Duration.ofMillis(500))
+                .untilAsserted(() -> assertThat(hactl("endpoint", "set", group, "--file", file, "--reason", "test"))
+                        .containsAnyOf("exit code 0", "already has these settings"));
     }
 
     /** Waits until the group has no problem and every endpoint passes, and returns what {@code hactl} shows then. */
