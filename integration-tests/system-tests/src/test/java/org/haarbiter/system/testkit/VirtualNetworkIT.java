@@ -82,6 +82,8 @@ class VirtualNetworkIT {
             try (ServerSocket server = listen(a)) {
                 threads.execute(() -> respond(server));
 
+                // An address resolution that begins during the partition may fail a connection after its end.
+                assertThat(request(c, a)).isEqualTo(42);
                 network.partition(List.of(a, b), List.of(c));
                 assertThat(request(b, a)).isEqualTo(42);
                 assertThatThrownBy(() -> request(c, a)).isInstanceOf(SocketTimeoutException.class);
