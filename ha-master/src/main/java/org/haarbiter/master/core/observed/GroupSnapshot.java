@@ -617,8 +617,7 @@ public record GroupSnapshot(
     private long lastPossibleWriteNanos() {
         Group current = adopted();
         ReceivedReport lastReport = reports.get(current.primary());
-        // A clone's report says nothing about its original.
-        if (lastReport == null || lastReport.mayBeClone(current)) {
+        if (lastReport == null) {
             return lastLeaseEndNanos();
         }
         long endNanos;
@@ -632,8 +631,11 @@ public record GroupSnapshot(
         } else {
             endNanos = lastReport.arrivedNanos();
         }
-        // The fence is final, whatever happens to the server afterwards. That of a clone says nothing about its
-        // original.
+        if (lastReport.mayBeClone(current)) {
+            // Its original may write until the lease ends.
+            return Math.max(endNanos, lastLeaseEndNanos());
+        }
+        // The fence is final, whatever happens to the server afterwards.
         return current.phase() instanceof Phase.Sealing && lastReport.isFenced(current.epoch())
                 ? Math.min(endNanos, lastReport.since().fencedEpochNanos())
                 : endNanos;
