@@ -375,14 +375,7 @@ final class GroupTracker {
             }
             writeAvailability.onPrimaryReport(latest);
             confirmLogByPrimary(group);
-            long pausedMillis = latest.report().server().pausedMillis();
-            // The lag ends at the fence, so a later pause must not shorten it.
-            boolean pausedAfterFence = group.phase() instanceof Phase.Sealing
-                    && latest.isFenced(group.epoch())
-                    && Nanos.ofMillis(Math.min(pausedMillis, Integer.MAX_VALUE)) > history.pausedNanos();
-            if (!latest.wasRestarted(group) && !pausedAfterFence) {
-                history.setPausedMillis(pausedMillis);
-            }
+            history.onPrimaryReport(latest, group);
         } else if (group != null && isReplicaOfReachablePrimary(group, latest)) {
             history.onReplicaReport(latest, heartbeatTimeoutNanos);
         }

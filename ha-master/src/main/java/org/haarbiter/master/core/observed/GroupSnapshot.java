@@ -632,8 +632,9 @@ public record GroupSnapshot(
             endNanos = lastReport.arrivedNanos();
         }
         if (lastReport.mayBeClone(current)) {
-            // Its original may write until the lease ends.
-            return Math.max(endNanos, lastLeaseEndNanos());
+            // Its original may write until the lease ends, unless its own agent has reported its exit.
+            long exitNanos = positions.exitNanos(current);
+            return exitNanos == Long.MAX_VALUE ? Math.max(endNanos, lastLeaseEndNanos()) : processEndNanos(exitNanos);
         }
         // The fence is final, whatever happens to the server afterwards.
         return current.phase() instanceof Phase.Sealing && lastReport.isFenced(current.epoch())

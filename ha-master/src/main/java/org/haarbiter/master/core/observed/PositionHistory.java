@@ -2,7 +2,11 @@ package org.haarbiter.master.core.observed;
 
 import java.util.ArrayList;
 import java.util.List;
+import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.position.Position;
+import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.Phase;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -32,10 +36,13 @@ public final class PositionHistory {
      */
     private record Sample(long probedNanos, Position position, int characters) {}
 
+    private record Exit(String instance, long nanos) {}
+
     private final List<Sample> samples = new ArrayList<>();
     private int characters;
     private long pausedNanos;
     private @Nullable Sample idleSource;
+    private @Nullable Exit exit;
 
     /**
      * Records the primary's {@linkplain ReceivedReport#logged position} at the time of a probe. The arrival time is not usable: a heartbeat can be
@@ -62,13 +69,31 @@ public final class PositionHistory {
     public void clear() {
         pausedNanos = 0;
         idleSource = null;
+        exit = null;
         samples.clear();
         characters = 0;
     }
 
-    /** Records the primary's latest {@link org.haarbiter.common.model.ServerStatus#pausedMillis}. */
-    public void setPausedMillis(long millis) {
-        pausedNanos = Nanos.ofMillis(Math.min(millis, Integer.MAX_VALUE));
+    /** Records the pause or the exit of the process that was made primary. A report of any other process says nothing about it. */
+    public void onPrimaryReport(ReceivedReport primary, Group group) {
+        if (primary.wasRestarted(group) || primary.mayBeClone(group)) {
+            return;
+        }
+        MemberReport report = primary.report();
+        // A cluster's instance name outlives its processes.
+        exit = report.state() == ServerState.DEAD && report.node() == null
+                ? new Exit(report.instance(), primary.since().stateNanos())
+                : null;
+        long reportedNanos = Nanos.ofMillis(Math.min(report.server().pausedMillis(), Integer.MAX_VALUE));
+        // The lag ends at the fence, so a later pause must not shorten it.
+        boolean fenced = group.phase() instanceof Phase.Sealing && primary.isFenced(group.epoch());
+        pausedNanos = fenced ? Math.min(pausedNanos, reportedNanos) : reportedNanos;
+    }
+
+    /** When the exit of the group's primary process was first reported; {@link Long#MAX_VALUE} if it was not. */
+    long exitNanos(Group group) {
+        Exit last = exit;
+        return last != null && last.instance().equals(group.primaryInstance()) ? last.nanos() : Long.MAX_VALUE;
     }
 
     /** For how long since its last position the primary is known to have executed no write. No replica falls behind meanwhile. */
