@@ -43,7 +43,8 @@ public final class StallResolver implements AutoCloseable {
         this.dumpThreadResolver =
                 local.dialect() == SqlDialect.MARIADB ? new StuckDumpThreadResolver(agentReplica) : null;
         this.commitGuard = local.dialect() == SqlDialect.MARIADB
-                ? new StalledCommitGuard(local.connectionReset(), agentReplica)
+                ? new StalledCommitGuard(
+                        local.connectionReset(), agentReplica, local.settings().timeouts())
                 : null;
     }
 

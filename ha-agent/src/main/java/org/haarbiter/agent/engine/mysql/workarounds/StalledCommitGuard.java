@@ -1,6 +1,7 @@
 package org.haarbiter.agent.engine.mysql.workarounds;
 
 import java.util.Set;
+import org.haarbiter.agent.engine.ServerTimeouts;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.client.ReconnectingMysqlConnection;
@@ -44,8 +45,8 @@ final class StalledCommitGuard {
 
     private static final long AFTER_PAUSE_NANOS = 1_000_000_000;
 
-    /** A gap between two probes that indicates a pause. It exceeds the probe interval of the profile {@code wan}, 400 ms. */
-    private static final long PAUSE_GAP_NANOS = 450_000_000;
+    /** The shortest gap between two probes that indicates a pause. */
+    private static final long MIN_PAUSE_GAP_MILLIS = 450;
 
     /** A large transaction gets time for its transfer, at 100 Mbit/s. Otherwise a bulk load would always fail. */
     private static final long BYTES_PER_MILLI = 12_500;
@@ -66,6 +67,7 @@ final class StalledCommitGuard {
 
     private final ConnectionReset connectionReset;
     private final AgentReplica agentReplica;
+    private final long pauseGapNanos;
 
     private long ackedCommits = -1;
 
@@ -86,7 +88,9 @@ final class StalledCommitGuard {
 
     private boolean killedWaiter;
 
-    StalledCommitGuard(ConnectionReset connectionReset, AgentReplica agentReplica) {
+    StalledCommitGuard(ConnectionReset connectionReset, AgentReplica agentReplica, ServerTimeouts timeouts) {
+        // A slower timing probes less often, and its ordinary gaps must not count as pauses.
+        this.pauseGapNanos = Math.max(MIN_PAUSE_GAP_MILLIS, timeouts.probeTimeoutMillis() * 3L / 10) * 1_000_000;
         this.agentReplica = agentReplica;
         this.connectionReset = connectionReset;
     }
@@ -104,7 +108,7 @@ final class StalledCommitGuard {
             long deadline)
             throws MysqlException {
         long now = System.nanoTime();
-        if (lastBytes >= 0 && now - checkedNanos >= PAUSE_GAP_NANOS) {
+        if (lastBytes >= 0 && now - checkedNanos >= pauseGapNanos) {
             afterPauseUntilNanos = now + AFTER_PAUSE_NANOS;
         }
         checkedNanos = now;
