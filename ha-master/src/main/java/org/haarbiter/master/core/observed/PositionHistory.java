@@ -74,9 +74,14 @@ public final class PositionHistory {
         characters = 0;
     }
 
-    /** Records the pause or the exit of the process that was made primary. A report of any other process says nothing about it. */
+    /** Records the pause or the exit of the process that was made primary. A possible clone says nothing about that process. */
     public void onPrimaryReport(ReceivedReport primary, Group group) {
-        if (primary.wasRestarted(group) || primary.mayBeClone(group)) {
+        if (primary.mayBeClone(group)) {
+            return;
+        }
+        if (primary.wasRestarted(group)) {
+            // This process may accept writes before it is fenced.
+            exit = null;
             return;
         }
         MemberReport report = primary.report();
@@ -90,7 +95,7 @@ public final class PositionHistory {
         pausedNanos = fenced ? Math.min(pausedNanos, reportedNanos) : reportedNanos;
     }
 
-    /** When the exit of the group's primary process was first reported; {@link Long#MAX_VALUE} if it was not. */
+    /** When the exit of the group's primary process was first reported; {@link Long#MAX_VALUE} if it was not, or if its host has restarted it. */
     long exitNanos(Group group) {
         Exit last = exit;
         return last != null && last.instance().equals(group.primaryInstance()) ? last.nanos() : Long.MAX_VALUE;
