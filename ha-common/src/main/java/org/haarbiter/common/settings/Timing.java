@@ -86,6 +86,16 @@ public record Timing(
         return Math.max(2 * fenceBudgetMillis + 1, Math.max(fenceBudgetMillis, intervalMillis) + 3 * intervalMillis);
     }
 
+    /**
+     * An upper bound for the regular time between two probes of a writable SQL primary, in ms. It is probed at least twice per suspicion
+     * timeout, and without one at every second heartbeat.
+     */
+    public int primaryProbeIntervalMillis() {
+        return suspicionTimeoutMillis == 0
+                ? 2 * heartbeatIntervalMillis
+                : Math.min(heartbeatIntervalMillis, suspicionTimeoutMillis / 2);
+    }
+
     /** A copy with this fence budget, capped at the maximum that the lease allows. Its primary always gets the full lease. */
     public Timing withFenceBudgetMillis(int desired) {
         int max = Math.min((leaseMillis - 1) / 2, leaseMillis - 3 * heartbeatIntervalMillis);

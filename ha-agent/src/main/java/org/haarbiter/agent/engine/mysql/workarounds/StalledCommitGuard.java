@@ -90,7 +90,7 @@ final class StalledCommitGuard {
 
     StalledCommitGuard(ConnectionReset connectionReset, AgentReplica agentReplica, ServerTimeouts timeouts) {
         // A slower timing probes less often, and its ordinary gaps must not count as pauses.
-        this.pauseGapNanos = Math.max(MIN_PAUSE_GAP_MILLIS, timeouts.probeTimeoutMillis() * 3L / 10) * 1_000_000;
+        this.pauseGapNanos = Math.max(MIN_PAUSE_GAP_MILLIS, 2L * timeouts.probeIntervalMillis()) * 1_000_000;
         this.agentReplica = agentReplica;
         this.connectionReset = connectionReset;
     }
