@@ -76,12 +76,12 @@ public final class PositionHistory {
 
     /** Records the pause or the exit of the process that was made primary. A possible clone says nothing about that process. */
     public void onPrimaryReport(ReceivedReport primary, Group group) {
-        if (primary.mayBeClone(group)) {
-            return;
-        }
-        if (primary.wasRestarted(group)) {
-            // This process may accept writes before it is fenced.
-            exit = null;
+        boolean mayBeClone = primary.mayBeClone(group);
+        if (mayBeClone || primary.wasRestarted(group)) {
+            if (!mayBeClone || primary.report().writable()) {
+                // Clients may have written to this process.
+                exit = null;
+            }
             return;
         }
         MemberReport report = primary.report();
@@ -95,7 +95,7 @@ public final class PositionHistory {
         pausedNanos = fenced ? Math.min(pausedNanos, reportedNanos) : reportedNanos;
     }
 
-    /** When the exit of the group's primary process was first reported; {@link Long#MAX_VALUE} if it was not, or if its host has restarted it. */
+    /** When the exit of the group's primary process was first reported; {@link Long#MAX_VALUE} if it was not, or if a later process may have accepted writes. */
     long exitNanos(Group group) {
         Exit last = exit;
         return last != null && last.instance().equals(group.primaryInstance()) ? last.nanos() : Long.MAX_VALUE;
