@@ -16,6 +16,7 @@ import org.haarbiter.common.model.PeerLeaseRequest;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.Roster;
+import org.haarbiter.common.model.TargetRole;
 import org.haarbiter.common.protocol.WireException;
 import org.haarbiter.common.ratelimit.ConnectionLimits;
 import org.haarbiter.common.time.Ticker;
@@ -29,6 +30,7 @@ import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.loop.MasterLoop;
+import org.haarbiter.master.sentinel.RouteFeed;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -42,6 +44,7 @@ final class AgentAdmission implements LinkServerListener, AutoCloseable {
     private static final int LINK_THREADS = 2;
 
     private final MasterLoop loop;
+    private final @Nullable RouteFeed routes;
     private final LinkServer server;
     private final long retentionNanos;
 
@@ -54,10 +57,16 @@ final class AgentAdmission implements LinkServerListener, AutoCloseable {
 
     private record Rejection(String group, Problem problem, long nanos) {}
 
-    private record AgentReplyPath(AgentConnection agent) implements MasterLoop.ReplyPath {
+    private record AgentReplyPath(
+            AgentConnection agent, String group, @Nullable RouteFeed routes) implements MasterLoop.ReplyPath {
         @Override
         public void send(HeartbeatResponse response) {
-            agent.send(response);
+            if (routes != null && response.goal().role() == TargetRole.DRAINED) {
+                // To the protocol this is a slow network: a late response never extends a lease.
+                routes.afterTransactionsEnd(group, () -> agent.send(response));
+            } else {
+                agent.send(response);
+            }
         }
 
         @Override
@@ -67,7 +76,8 @@ final class AgentAdmission implements LinkServerListener, AutoCloseable {
     }
 
     /** Creates the listener, which binds its address in {@link #start}. */
-    AgentAdmission(MasterSettings settings, @Nullable TlsContext tls, MasterLoop loop) {
+    AgentAdmission(MasterSettings settings, @Nullable TlsContext tls, MasterLoop loop, @Nullable RouteFeed routes) {
+        this.routes = routes;
         this.loop = loop;
         this.retentionNanos =
                 TimeUnit.MILLISECONDS.toNanos(10L * settings.timing().heartbeatTimeoutMillis());
@@ -110,7 +120,10 @@ final class AgentAdmission implements LinkServerListener, AutoCloseable {
         }
         // Dropping a heartbeat is safe: the next one supersedes it.
         if (from.tryAddPending()) {
-            loop.submitHeartbeat(heartbeat, arrivedNanos, new AgentReplyPath(from));
+            loop.submitHeartbeat(
+                    heartbeat,
+                    arrivedNanos,
+                    new AgentReplyPath(from, heartbeat.report().group(), routes));
         }
     }
 

@@ -248,7 +248,7 @@ public final class MasterNode implements AutoCloseable {
                 ? null
                 : new SentinelServer(
                         sentinelSettings, settings.security().sentinelTls() ? tls : null, sentinelGroups, log::catchUp);
-        this.admission = new AgentAdmission(settings, tls, loop);
+        this.admission = new AgentAdmission(settings, tls, loop, sentinel == null ? null : sentinel.routes());
         this.descriptors = new DescriptorBudget(
                 DescriptorBudget.processLimit(),
                 admission.limits(),
@@ -717,6 +717,10 @@ public final class MasterNode implements AutoCloseable {
             }
             if (sentinelGroups != null) {
                 sentinelGroups.onApplied(after);
+            }
+            if (sentinel != null) {
+                // The drain must still end within the primary's lease, which is at least four intervals.
+                sentinel.routes().onApplied(after, settings.timing().heartbeatIntervalMillis());
             }
         }
 

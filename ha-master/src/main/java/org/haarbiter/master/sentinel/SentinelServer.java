@@ -103,6 +103,7 @@ public final class SentinelServer implements AutoCloseable {
     private final ReadIndexBarrier barrier;
     private final EventLoopGroup loops = new MultiThreadIoEventLoopGroup(
             THREADS, new DefaultThreadFactory("sentinel", true), NioIoHandler.newFactory());
+    private final RouteFeed routes;
     private final ChannelGroup clients = new DefaultChannelGroup(GlobalEventExecutor.INSTANCE);
     private final AtomicLong clientIds = new AtomicLong();
     private final @Nullable TlsContext tls;
@@ -138,6 +139,12 @@ public final class SentinelServer implements AutoCloseable {
         this.limits = acceptor.limits();
         this.groups = groups;
         this.barrier = new ReadIndexBarrier(readIndex);
+        this.routes = new RouteFeed(loops.next(), barrier::catchUp);
+    }
+
+    /** The routes for {@code ha-client}, which uses the same port. */
+    public RouteFeed routes() {
+        return routes;
     }
 
     /**
@@ -179,7 +186,10 @@ public final class SentinelServer implements AutoCloseable {
         channel.pipeline()
                 .addLast(
                         new RespDecoder(partialCommandSlots),
-                        new Client(host, new SentinelCommandHandler(serverInfo, clientIds.incrementAndGet(), groups)));
+                        new Client(
+                                channel,
+                                host,
+                                new SentinelCommandHandler(serverInfo, clientIds.incrementAndGet(), groups)));
     }
 
     /** The listener's connection limits and rejection counts, for metrics. */
@@ -215,7 +225,7 @@ public final class SentinelServer implements AutoCloseable {
         for (Channel channel : clients) {
             Client client = channel.pipeline().get(Client.class);
             if (client != null) {
-                client.deliver(channel, batch);
+                client.deliver(batch);
             }
         }
         scheduleDelivery();
@@ -229,17 +239,20 @@ public final class SentinelServer implements AutoCloseable {
         acceptor.close();
     }
 
-    private final class Client extends SimpleChannelInboundHandler<List<String>> {
+    private final class Client extends SimpleChannelInboundHandler<List<String>> implements RouteFeed.Watcher {
+        private final Channel channel;
         private final String host;
         private final SentinelCommandHandler handler;
         private final ArrayDeque<List<String>> pending = new ArrayDeque<>();
         private boolean busy;
+        private long lastCommandNanos;
         private @Nullable ScheduledFuture<?> writeTimeout;
 
         /** Set from the end of the TLS handshake until the client has logged in. */
         private @Nullable ScheduledFuture<?> loginTimeout;
 
-        Client(String host, SentinelCommandHandler handler) {
+        Client(Channel channel, String host, SentinelCommandHandler handler) {
+            this.channel = channel;
             this.host = host;
             this.handler = handler;
         }
@@ -271,7 +284,8 @@ public final class SentinelServer implements AutoCloseable {
 
         @Override
         protected void channelRead0(ChannelHandlerContext context, List<String> request) {
-            if (!rateLimiter.tryAcquire(host, System.nanoTime())
+            lastCommandNanos = System.nanoTime();
+            if (!rateLimiter.tryAcquire(host, lastCommandNanos)
                     && context.channel().config().isAutoRead()) {
                 limits.recordRejection(
                         ConnectionLimits.Reason.RATE,
@@ -299,6 +313,10 @@ public final class SentinelServer implements AutoCloseable {
         private void processPending(ChannelHandlerContext context) {
             while (!busy && !pending.isEmpty()) {
                 List<String> request = pending.remove();
+                if (handler.isAuthenticated() && RouteFeed.isCommand(request)) {
+                    watch(context, request);
+                    continue;
+                }
                 if (!handler.needsGroups(request)) {
                     send(context, handler.handle(request));
                     continue;
@@ -319,13 +337,39 @@ public final class SentinelServer implements AutoCloseable {
             }
         }
 
+        private void watch(ChannelHandlerContext context, List<String> request) {
+            // The feed would never learn that this connection is closed.
+            if (!channel.isActive()) {
+                return;
+            }
+            CompletableFuture<?> answered = routes.handle(this, request);
+            if (!answered.isDone()) {
+                busy = true;
+                answered.whenComplete((ignored, failure) -> {
+                    busy = false;
+                    processPending(context);
+                });
+            }
+        }
+
+        @Override
+        public long lastCommandNanos() {
+            return lastCommandNanos;
+        }
+
+        @Override
+        public void channelInactive(ChannelHandlerContext context) {
+            routes.onClosed(this);
+            context.fireChannelInactive();
+        }
+
         private void send(ChannelHandlerContext context, SentinelCommandHandler.Response response) {
             if (loginTimeout != null && handler.isAuthenticated()) {
                 loginTimeout.cancel(false);
                 loginTimeout = null;
                 acceptor.onAuthenticated(context.channel());
             }
-            ChannelFuture sent = write(context.channel(), response.replies());
+            ChannelFuture sent = write(response.replies());
             if (response.closeAfter()) {
                 sent.addListener(ChannelFutureListener.CLOSE);
             }
@@ -346,10 +390,17 @@ public final class SentinelServer implements AutoCloseable {
             context.fireChannelWritabilityChanged();
         }
 
-        void deliver(Channel channel, List<Event> batch) {
+        void deliver(List<Event> batch) {
             List<RespReply> messages = new ArrayList<>();
             batch.forEach(event -> messages.addAll(handler.messagesFor(event.channel(), event.message())));
-            if (messages.isEmpty()) {
+            if (!messages.isEmpty()) {
+                send(messages);
+            }
+        }
+
+        @Override
+        public void send(List<RespReply> messages) {
+            if (!channel.isActive()) {
                 return;
             }
             if (!channel.isWritable()) {
@@ -357,10 +408,10 @@ public final class SentinelServer implements AutoCloseable {
                 channel.close();
                 return;
             }
-            write(channel, messages);
+            write(messages);
         }
 
-        private ChannelFuture write(Channel channel, List<RespReply> replies) {
+        private ChannelFuture write(List<RespReply> replies) {
             ByteBuf bytes = channel.alloc().buffer();
             replies.forEach(reply -> RespEncoder.write(reply, handler.version(), bytes));
             int size = bytes.readableBytes();
@@ -370,8 +421,7 @@ public final class SentinelServer implements AutoCloseable {
         }
 
         private void reject(ChannelHandlerContext context, String message) {
-            write(context.channel(), List.of(RespReply.error("Protocol error: " + message)))
-                    .addListener(ChannelFutureListener.CLOSE);
+            write(List.of(RespReply.error("Protocol error: " + message))).addListener(ChannelFutureListener.CLOSE);
         }
 
         @Override

@@ -1,0 +1,179 @@
+package org.haarbiter.master.sentinel;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.List;
+import java.util.TreeMap;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executors;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.position.ReplicationProtocol;
+import org.haarbiter.master.core.state.ClusterState;
+import org.haarbiter.master.core.state.Detection;
+import org.haarbiter.master.core.state.LogEntry;
+import org.haarbiter.master.core.state.Member;
+import org.haarbiter.master.core.state.MemberEntries;
+import org.haarbiter.master.core.state.MembershipStatus;
+import org.haarbiter.master.core.state.Policy;
+import org.haarbiter.master.core.state.SwitchEntries;
+import org.haarbiter.master.core.state.Trigger;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+class RouteFeedTest {
+    private static final int TIMEOUT_SECONDS = 30;
+    private static final int ENDLESS_MILLIS = 3_600_000;
+    private static final long DAY_NANOS = TimeUnit.DAYS.toNanos(1);
+
+    private final ScheduledExecutorService thread = Executors.newSingleThreadScheduledExecutor();
+    private volatile CompletableFuture<Void> quorum = CompletableFuture.completedFuture(null);
+    private final RouteFeed feed = new RouteFeed(thread, () -> quorum);
+    private ClusterState state = ClusterState.empty();
+    private long index;
+
+    private final class Client implements RouteFeed.Watcher {
+        private final BlockingQueue<String> messages = new LinkedBlockingQueue<>();
+        private volatile long silentNanos;
+
+        Client(String group) throws Exception {
+            command("ARBITER WATCH " + group);
+        }
+
+        void command(String text) throws Exception {
+            thread.submit(() -> feed.handle(this, List.of(text.split(" "))))
+                    .get()
+                    .get();
+        }
+
+        void expect(String expected) throws InterruptedException {
+            String message;
+            do {
+                message = messages.poll(TIMEOUT_SECONDS, TimeUnit.SECONDS);
+            } while ("quorum 1".equals(message));
+            assertThat(message).isEqualTo(expected);
+        }
+
+        @Override
+        public void send(List<RespReply> replies) {
+            replies.forEach(reply -> messages.add(((RespReply.Array) reply)
+                    .items().stream()
+                            .map(item -> ((RespReply.BulkString) item).value())
+                            .collect(Collectors.joining(" "))));
+        }
+
+        @Override
+        public long lastCommandNanos() {
+            return System.nanoTime() - silentNanos;
+        }
+    }
+
+    @AfterEach
+    void stop() {
+        thread.shutdownNow();
+    }
+
+    @Test
+    void pushesEachChangeOfAWatchedGroup() throws Exception {
+        Client client = new Client("shop");
+        client.expect("unmanaged shop");
+        adopt("other");
+        adopt("shop");
+        client.expect("route shop 1 promoting 10.0.0.1 3306 1");
+        startSwitch(false, 0);
+        client.expect("route shop 2 sealing 10.0.0.1 3306 1");
+        apply(new MemberEntries.GroupDeleted("shop", 2, "ann", "test", 0), 0);
+        client.expect("unmanaged shop");
+        quorum = new CompletableFuture<>();
+        client.expect("quorum 0");
+    }
+
+    @Test
+    void drainWaitsOnlyForTheLiveClientsOfItsGroup() throws Exception {
+        adopt("shop");
+        Client busy = new Client("shop");
+        Client leaving = new Client("shop");
+        new Client("shop").silentNanos = DAY_NANOS;
+        Client unused = new Client("other");
+        busy.expect("route shop 1 promoting 10.0.0.1 3306 1");
+        CompletableFuture<Void> drained = startSwitch(true, ENDLESS_MILLIS);
+        busy.expect("route shop 2 draining 10.0.0.1 3306 1");
+        thread.submit(() -> feed.onClosed(leaving)).get();
+        busy.command("ARBITER IDLE shop 1");
+        assertThat(drained).isNotDone();
+        busy.command("ARBITER IDLE shop 2");
+        assertThat(drained).isDone();
+    }
+
+    @Test
+    void drainWaitsNoLongerThanItsGracePeriod() throws Exception {
+        adopt("shop");
+        Client unused = new Client("shop");
+        assertThat(startSwitch(true, 10)).succeedsWithin(TIMEOUT_SECONDS, TimeUnit.SECONDS);
+    }
+
+    @Test
+    void drainWithoutClientsDoesNotWait() {
+        adopt("shop");
+        assertThat(startSwitch(true, ENDLESS_MILLIS)).isDone();
+    }
+
+    private CompletableFuture<Void> startSwitch(boolean planned, int graceMillis) {
+        apply(
+                new SwitchEntries.SwitchStarted(
+                        "shop",
+                        1,
+                        Trigger.MANUAL,
+                        planned,
+                        "db2",
+                        null,
+                        false,
+                        0,
+                        false,
+                        "ann",
+                        "test",
+                        Detection.NONE,
+                        new TreeMap<>(),
+                        0),
+                graceMillis);
+        CompletableFuture<Void> drained = new CompletableFuture<>();
+        feed.afterTransactionsEnd("shop", () -> drained.complete(null));
+        return drained;
+    }
+
+    private void adopt(String group) {
+        TreeMap<String, Member> members = new TreeMap<>();
+        for (int i = 1; i <= 2; i++) {
+            HostPort address = new HostPort("10.0.0." + i, 3306);
+            members.put(
+                    "db" + i, new Member("db" + i, "north", address, "id" + i, true, MembershipStatus.IN_SYNC, null));
+        }
+        var primary = new MemberEntries.GroupAdopted.InitialPrimary("db1", "1", 1, "", 0);
+        apply(
+                new MemberEntries.GroupAdopted(
+                        group,
+                        "mysql",
+                        ReplicationProtocol.MYSQL,
+                        Policy.LOSSLESS,
+                        primary,
+                        false,
+                        members,
+                        0,
+                        0,
+                        0,
+                        "",
+                        "ann",
+                        "test",
+                        0),
+                0);
+    }
+
+    private void apply(LogEntry entry, int graceMillis) {
+        state = entry.applyTo(state, ++index);
+        feed.onApplied(state, graceMillis);
+    }
+}
