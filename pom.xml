@@ -15,6 +15,7 @@
     <module>ha-agent</module>
     <module>ha-master</module>
     <module>ha-cli</module>
+    <module>ha-client</module>
     <module>member-workload</module>
     <module>integration-tests</module>
   </modules>
@@ -76,6 +77,7 @@
       <dependency><groupId>org.haarbiter</groupId><artifactId>ha-agent</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>org.haarbiter</groupId><artifactId>ha-master</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>org.haarbiter</groupId><artifactId>ha-cli</artifactId><version>${project.version}</version></dependency>
+      <dependency><groupId>org.haarbiter</groupId><artifactId>ha-client</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>org.haarbiter</groupId><artifactId>member-workload</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>org.haarbiter</groupId><artifactId>testkit</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>org.haarbiter</groupId><artifactId>simulator</artifactId><version>${project.version}</version></dependency>
@@ -124,6 +126,12 @@
           <exclusion><groupId>com.oracle.oci.sdk</groupId><artifactId>*</artifactId></exclusion>
         </exclusions>
       </dependency>
+      <dependency>
+        <groupId>org.mariadb.jdbc</groupId><artifactId>mariadb-java-client</artifactId><version>3.5.11</version>
+        <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
+      </dependency>
+      <dependency><groupId>com.zaxxer</groupId><artifactId>HikariCP</artifactId><version>7.1.0</version></dependency>
+      <dependency><groupId>org.springframework</groupId><artifactId>spring-context</artifactId><version>6.2.19</version></dependency>
       <dependency><groupId>com.github.freva</groupId><artifactId>ascii-table</artifactId><version>1.8.0</version></dependency>
       <dependency><groupId>io.prometheus</groupId><artifactId>simpleclient</artifactId><version>${simpleclient.version}</version></dependency>
       <dependency><groupId>io.prometheus</groupId><artifactId>simpleclient_common</artifactId><version>${simpleclient.version}</version></dependency>

@@ -24,7 +24,6 @@
         <groupId>org.postgresql</groupId><artifactId>postgresql</artifactId><version>42.7.13</version>
         <exclusions><exclusion><groupId>org.checkerframework</groupId><artifactId>checker-qual</artifactId></exclusion></exclusions>
       </dependency>
-      <dependency><groupId>com.zaxxer</groupId><artifactId>HikariCP</artifactId><version>7.1.0</version></dependency>
       <dependency><groupId>org.hdrhistogram</groupId><artifactId>HdrHistogram</artifactId><version>2.2.2</version></dependency>
       <!-- The client needs only these. Its declared dependencies would add netty-all, an old JSON library and 80 more. -->
       <dependency>

@@ -1,0 +1,258 @@
+package org.haarbiter.client;
+
+import java.lang.System.Logger.Level;
+import java.sql.SQLException;
+import java.sql.SQLTransientConnectionException;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.Condition;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What this process knows of one group's primary, and its connections and transactions there. Thread-safe.
+ *
+ * <p>Invariant: a route is used only if no later one has been seen, and while a master that belongs to a quorum reports it. Otherwise
+ * the connections are left alone, as if there were no client.
+ */
+final class GroupRouter {
+    private static final System.Logger LOG = System.getLogger(GroupRouter.class.getName());
+
+    /** How long the first connections wait for a master. It allows for a TLS handshake in a JVM that has just started. */
+    private static final long FIRST_ROUTE_NANOS = TimeUnit.SECONDS.toNanos(2);
+
+    private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
+
+    private final String group;
+    private final List<MasterLink> links;
+    private final long createdNanos = System.nanoTime();
+
+    // Not a monitor, on which a waiting virtual thread would block its carrier.
+    private final ReentrantLock lock = new ReentrantLock();
+    private final Condition changed = lock.newCondition();
+
+    private final Map<MasterLink, PrimaryRoute> reports = new HashMap<>();
+    private final Set<ServerConnection> connections = new HashSet<>();
+
+    /** The masters that wait for this process's transactions, with the epoch of the switchover. */
+    private final Map<MasterLink, Long> draining = new HashMap<>();
+
+    /** The connections with a statement or transaction in progress, and the threads that have begun them. */
+    private final Map<PrimaryConnector, Thread> transactions = new HashMap<>();
+
+    private @Nullable PrimaryRoute newest;
+    private @Nullable Endpoint lastPrimary;
+    private boolean answered;
+    private long writableEpoch;
+    private long polledNanos = createdNanos - POLL_NANOS;
+
+    GroupRouter(String group, List<MasterLink> links) {
+        this.group = group;
+        this.links = links;
+    }
+
+    /** Handles a master's message. The route is null if the group is not managed. */
+    void onRoute(MasterLink link, @Nullable PrimaryRoute route) {
+        update(() -> {
+            if (route == null) {
+                onUnmanaged(link);
+                return;
+            }
+            boolean pushed = reports.put(link, route) != null;
+            if (route.state == PrimaryRoute.State.DRAINING) {
+                draining.put(link, route.epoch);
+            }
+            if (newest == null || newest.isBefore(route)) {
+                LOG.log(Level.INFO, "Group " + group + ": " + route + ".");
+                if (pushed) {
+                    // It takes a quorum to commit a change.
+                    link.confirm();
+                }
+                follow(route);
+            } else if (!route.isBefore(newest)
+                    && link.isConfirmed()
+                    && (!route.primary.equals(newest.primary) || route.lossless != newest.lossless)) {
+                // The address or the policy may change within an epoch.
+                follow(route);
+            }
+            answered |= link.isConfirmed();
+        });
+    }
+
+    private void onUnmanaged(MasterLink link) {
+        reports.remove(link);
+        if (link.isConfirmed() && reports.keySet().stream().noneMatch(MasterLink::isConfirmed)) {
+            if (newest != null || !answered) {
+                LOG.log(Level.WARNING, "The masters manage no SQL group " + group + ", so the URL's host is used.");
+            }
+            // A group that is adopted again may begin at a lower epoch.
+            newest = null;
+            lastPrimary = null;
+            writableEpoch = 0;
+            answered = true;
+        }
+    }
+
+    private void follow(PrimaryRoute route) {
+        newest = route;
+        lastPrimary = route.holdsTransactions() ? null : route.primary;
+        for (ServerConnection connection : new ArrayList<>(connections)) {
+            if (connection.isSupersededBy(route)) {
+                connection.supersede();
+            }
+        }
+    }
+
+    void onDisconnected(MasterLink link) {
+        update(() -> reports.remove(link));
+    }
+
+    /** The route to use; null if no master vouches for one. */
+    @Nullable
+    PrimaryRoute current() {
+        return locked(this::confirmedRoute);
+    }
+
+    private @Nullable PrimaryRoute confirmedRoute() {
+        for (Map.Entry<MasterLink, PrimaryRoute> report : reports.entrySet()) {
+            if (newest != null
+                    && !report.getValue().isBefore(newest)
+                    && report.getKey().isConfirmed()) {
+                return newest;
+            }
+        }
+        return null;
+    }
+
+    /** True while the masters have had no time to report the group's first route. */
+    boolean awaitsFirstRoute() {
+        return locked(() -> !answered
+                && System.nanoTime() - createdNanos < FIRST_ROUTE_NANOS
+                && !links.stream().allMatch(MasterLink::hasFailed));
+    }
+
+    /** The primary of the newest route, unless it is known to be replaced. */
+    @Nullable
+    Endpoint lastPrimary() {
+        return locked(() -> lastPrimary);
+    }
+
+    void forgetLastPrimary() {
+        update(() -> lastPrimary = null);
+    }
+
+    /** False if that is unknown. */
+    boolean isLossless() {
+        return locked(() -> newest != null && newest.lossless);
+    }
+
+    /** Waits for up to this time, unless the {@link #current} route is no longer the given one, or has just become writable. */
+    @SuppressWarnings({"ReferenceEquality", "WaitNotInLoop"})
+    void pause(@Nullable PrimaryRoute seen, long nanos) throws SQLException {
+        lock.lock();
+        try {
+            if (confirmedRoute() == seen) {
+                changed.awaitNanos(nanos);
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new SQLTransientConnectionException(
+                    "The wait for the primary of group " + group + " was interrupted.", "08001", e);
+        } finally {
+            lock.unlock();
+        }
+    }
+
+    /**
+     * True if the primary of this route has become writable. The masters announce that only after the first writes, so the connections
+     * take turns to ask the server.
+     */
+    boolean isPromoted(PrimaryRoute route, ServerConnection connection) throws SQLException {
+        if (locked(this::takeTurn) && locked(() -> writableEpoch < route.epoch) && connection.isWritable()) {
+            update(() -> writableEpoch = Math.max(writableEpoch, route.epoch));
+        }
+        return locked(() -> writableEpoch >= route.epoch);
+    }
+
+    private boolean takeTurn() {
+        long now = System.nanoTime();
+        boolean due = now - polledNanos >= POLL_NANOS;
+        polledNanos = due ? now : polledNanos;
+        return due;
+    }
+
+    /** Tracks a connection from before its first packet. Returns the newest epoch, or 0 if none is known. */
+    long register(ServerConnection connection) {
+        return locked(() -> {
+            connections.add(connection);
+            return newest == null ? 0 : newest.epoch;
+        });
+    }
+
+    void unregister(ServerConnection connection) {
+        locked(() -> connections.remove(connection));
+    }
+
+    /** Counts a transaction or a statement, unless the {@link #current} route is no longer the given one. */
+    @SuppressWarnings("ReferenceEquality")
+    boolean tryBegin(PrimaryConnector connector, @Nullable PrimaryRoute seen) {
+        return locked(() -> {
+            boolean unchanged = confirmedRoute() == seen;
+            if (unchanged) {
+                begin(connector);
+            }
+            return unchanged;
+        });
+    }
+
+    /** Counts work that cannot wait for a switch. */
+    void begin(PrimaryConnector connector) {
+        locked(() -> transactions.put(connector, Thread.currentThread()));
+    }
+
+    /** Idempotent. */
+    void end(PrimaryConnector connector) {
+        if (locked(() -> transactions.remove(connector) != null && transactions.isEmpty() && !draining.isEmpty())) {
+            update(() -> {});
+        }
+    }
+
+    /** True if this thread may begin a transaction. One that is nested in another must not wait for a drain, which waits for the outer one. */
+    boolean admits(PrimaryRoute route) {
+        return !route.holdsTransactions()
+                || (route.state == PrimaryRoute.State.DRAINING
+                        && locked(() -> transactions.containsValue(Thread.currentThread())));
+    }
+
+    private <T extends @Nullable Object> T locked(Supplier<T> action) {
+        lock.lock();
+        try {
+            return action.get();
+        } finally {
+            lock.unlock();
+        }
+    }
+
+    /** Makes a change, wakes the waiting threads, and tells the masters if a switchover need no longer wait. */
+    private void update(Runnable change) {
+        Map<MasterLink, Long> idle = new HashMap<>();
+        lock.lock();
+        try {
+            change.run();
+            changed.signalAll();
+            if (transactions.isEmpty()) {
+                idle.putAll(draining);
+                draining.clear();
+            }
+        } finally {
+            lock.unlock();
+        }
+        idle.forEach((link, epoch) -> link.reportIdle(group, epoch));
+    }
+}
