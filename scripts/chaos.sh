@@ -27,6 +27,7 @@ Needs root: each host is a network namespace. Timelines, and the logs of failed 
                            north,north,north. Prints what they cost. N is a multiple of 20; 200 take about half an hour.
   --query-timeout SECONDS  SQL clients cancel a slow statement with KILL QUERY (default: 1, or 3 with --soak; 0 for never).
   --automatic-rebuilds     Use the rebuild policy automatic also for a group in one site.
+  --ha-client              Also run a bank application with ha-client in two sites, and check every answer about a commit.
 
 The exit code is 0 if every episode passed, 1 if one failed, and 2 for an invalid option.
 EOF

@@ -69,6 +69,9 @@ public final class ChaosMain implements Callable<Integer> {
     @Option(names = "--automatic-rebuilds")
     private boolean automaticRebuilds;
 
+    @Option(names = "--ha-client")
+    private boolean haClient;
+
     private final Map<String, Integer> verdicts = new TreeMap<>();
     private @Nullable SoakPlan soak;
     private @Nullable ChaosCluster chaos;
@@ -138,8 +141,8 @@ public final class ChaosMain implements Callable<Integer> {
                 "--query-timeout must be 0 to 9, below the clients' socket timeout, got " + queryTimeoutSeconds()
                         + ".");
         require(
-                !engine.equals("redis") || (givenQueryTimeoutSeconds == null && !automaticRebuilds),
-                "--query-timeout and --automatic-rebuilds need mysql or mariadb, got redis.");
+                !engine.equals("redis") || (givenQueryTimeoutSeconds == null && !automaticRebuilds && !haClient),
+                "--query-timeout, --automatic-rebuilds and --ha-client need mysql or mariadb, got redis.");
         List<Episode> given =
                 soakPauses == null ? givenEpisodes.stream().map(this::parse).toList() : planSoak(soakPauses);
         VirtualNetwork.unavailableReason().ifPresent(reason -> require(false, reason));
@@ -202,7 +205,7 @@ public final class ChaosMain implements Callable<Integer> {
                             || episode.sites().stream().distinct().count() > 1,
                     soak);
             layout = runner.layoutOptions();
-            result = runner.run(episodes * SiteClients.IDS_PER_RUN, queryTimeoutSeconds());
+            result = runner.run(episodes * SiteClients.IDS_PER_RUN, queryTimeoutSeconds(), haClient);
             consecutiveErrors = 0;
         } catch (IOException | SQLException | ExecutionException | RuntimeException e) {
             StringWriter trace = new StringWriter();
@@ -241,7 +244,7 @@ public final class ChaosMain implements Callable<Integer> {
             lines.add("logs: " + WorkDirectories.saveLogs(workDir, directory));
             lines.add("repeat: scripts/chaos.sh --engine " + engine + " " + options
                     + (givenQueryTimeoutSeconds != null ? " --query-timeout " + givenQueryTimeoutSeconds : "")
-                    + (automaticRebuilds ? " --automatic-rebuilds" : ""));
+                    + (automaticRebuilds ? " --automatic-rebuilds" : "") + (haClient ? " --ha-client" : ""));
         }
         String text = String.join("\n    ", lines);
         System.out.println(text);

@@ -186,17 +186,24 @@ final class EpisodeRunner {
                 + " --leader " + roles.masters().get(0);
     }
 
-    /** Runs the episode, with the write IDs from {@code firstId}. */
-    Result run(long firstId, int queryTimeoutSeconds) throws IOException, InterruptedException, ExecutionException {
+    /** Runs the episode, with the write IDs from {@code firstId}. With {@code haClient}, the {@link SiteBanks} run too. */
+    Result run(long firstId, int queryTimeoutSeconds, boolean haClient)
+            throws IOException, InterruptedException, ExecutionException {
         SharedCounter counter = SharedCounter.create(cluster.database(before.primary()), firstId);
+        SiteBanks banks = haClient ? SiteBanks.start(cluster, cluster.server(before.primary())) : SiteBanks.NONE;
         SiteClients clients = SiteClients.startApplications(cluster, firstId, counter, queryTimeoutSeconds);
         List<Long> serverPids = chaos.serverPids();
         double outageMillis;
-        try (clients) {
+        try (clients;
+                banks) {
             clients.awaitMoreWrites(WARM_UP_WRITES, START_TIMEOUT);
+            banks.awaitCommits(WARM_UP_WRITES, START_TIMEOUT);
             injectFaults();
             awaitRecovery(clients);
             outageMillis = timeline.finish(clients.acks());
+            if (violations.isEmpty() && unhealed.isEmpty()) {
+                addFirst(Kind.STUCK, banks.checkServed(RESUME_TIMEOUT));
+            }
         }
         chaos.unexpectedExits().forEach(exit -> violations.add(new Violation(Kind.CRASHED, exit)));
         RunVerifier verifier = new RunVerifier(cluster, clients, before);
@@ -210,6 +217,9 @@ final class EpisodeRunner {
         Set<Long> stored = clients.acks().stream().map(Acknowledgement::id).collect(Collectors.toSet());
         try {
             stored = checkData(verifier, after, clients, counter, firstId);
+            if (haClient && after != null) {
+                addFirst(Kind.FALSE_CLAIM, banks.verify(cluster.server(after.primary()), notes::add));
+            }
         } catch (IOException e) {
             String message = "the data was not checked: " + e.getMessage();
             if (violations.isEmpty()) {
