@@ -14,9 +14,11 @@ import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
 import org.awaitility.core.ConditionTimeoutException;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.testkit.BankApplication;
 import org.haarbiter.testkit.DataClient;
 import org.haarbiter.testkit.DatabaseServer;
 import org.haarbiter.testkit.MysqlServer;
+import org.haarbiter.testkit.SqlServer;
 import org.haarbiter.testkit.VirtualNetwork;
 import org.haarbiter.testkit.cluster.ArbiterSystem;
 import org.haarbiter.testkit.cluster.EnumNames;
@@ -38,6 +40,8 @@ import picocli.CommandLine.Option;
         description = "Injects a fault into a real primary and shows the failover.")
 public final class Demo implements Callable<Integer> {
     private static final int WRITES_PER_SECOND = 1_000;
+    private static final int TRANSFERS_PER_SECOND = 100;
+    private static final int ACCOUNTS = 1_000;
     /** The write rate for Elasticsearch. It is low because all nodes share this machine's CPUs with the client. */
     private static final int DOCUMENTS_PER_SECOND = 100;
 
@@ -169,21 +173,37 @@ public final class Demo implements Callable<Integer> {
             cluster.api().awaitRecovered(TestCluster.GROUP, cluster.spec().members(), START_TIMEOUT);
             cluster.api().awaitStable();
             hactl(cluster, "status");
-            log("a client writes " + rate + (engine.isSql() ? " rows" : elasticsearch ? " documents" : " keys")
+            log("a probe writes " + rate + (engine.isSql() ? " rows" : elasticsearch ? " documents" : " keys")
                     + " a second"
                     + (waitReplicas > 0 ? ", each with WAIT " + waitReplicas + "," : "") + " through "
                     + cluster.dns().writeName()
                     + "; then: "
                     + fault.label() + " " + primary.name());
-            FailoverRun.Result result = FailoverRun.run(
-                    cluster,
-                    new ArbiterSystem(cluster),
-                    new FailoverRun.Spec(fault, FailoverRun.Client.DNS, writeClient(cluster, waitReplicas), rate, 1));
+            FailoverRun.Result result;
+            Map<String, Object> applicationResult = Map.of();
+            try (BankApplication application = engine.isSql() ? startApplication(cluster) : null) {
+                long startNanos = System.nanoTime();
+                result = FailoverRun.run(
+                        cluster,
+                        new ArbiterSystem(cluster),
+                        new FailoverRun.Spec(
+                                fault, FailoverRun.Client.DNS, writeClient(cluster, waitReplicas), rate, 1));
+                if (application != null) {
+                    application.awaitCommits(1, START_TIMEOUT);
+                    applicationResult = summarize(application, startNanos, cluster.server(result.to()));
+                }
+            }
             log("the switch and its write outage, as the arbiter logged them:");
             hactl(cluster, "log", TestCluster.GROUP, "--limit", "1");
             log("the group now:");
             hactl(cluster, "group", "show", TestCluster.GROUP);
             report(result);
+            if (engine.isSql()) {
+                log("the application (HikariCP with ha-client): " + applicationResult.get("application_outage_ms")
+                        + " ms without a commit; " + applicationResult.get("application_failures")
+                        + " failed transactions and queries, " + applicationResult.get("application_wrong_answers")
+                        + " wrong answers about a commit");
+            }
             if (mayLoseWrites(engine, waitReplicas)) {
                 log("a Redis primary acknowledges before any replica has the write, so such a client can lose some;"
                         + " one that writes with WAIT 1 doesn't (--wait 1)");
@@ -199,15 +219,42 @@ public final class Demo implements Callable<Integer> {
                 keepRunning(cluster, workDir.resolve("repair"));
             }
             if (json) {
-                System.out.println(new ObjectMapper().writeValueAsString(asJson(result)));
+                Map<String, Object> values = asJson(result);
+                values.putAll(applicationResult);
+                System.out.println(new ObjectMapper().writeValueAsString(values));
             }
-            return (result.lost() == 0 || mayLoseWrites(engine, waitReplicas)) && result.twoWritersMillis() == 0
+            return (result.lost() == 0 || mayLoseWrites(engine, waitReplicas))
+                            && result.twoWritersMillis() == 0
+                            && applicationResult
+                                    .getOrDefault("application_wrong_answers", 0)
+                                    .equals(0)
                     ? 0
                     : 1;
         }
     }
 
-    /** The client that the demo writes with. */
+    private BankApplication startApplication(TestCluster cluster) throws SQLException {
+        BankApplication.createTables(cluster.awaitSteady(START_TIMEOUT), ACCOUNTS);
+        String url = BankApplication.clientUrl(
+                        engine.label(), TestCluster.GROUP, cluster.masters().sentinelAddresses())
+                + BankApplication.COMMIT_TABLE_OPTION;
+        log("an application with HikariCP makes " + TRANSFERS_PER_SECOND + " bank transfers a second through " + url);
+        BankApplication application =
+                new BankApplication(url, cluster.topology().clientHost(), TRANSFERS_PER_SECOND, ACCOUNTS);
+        application.awaitCommits(TRANSFERS_PER_SECOND, START_TIMEOUT);
+        return application;
+    }
+
+    private static Map<String, Object> summarize(BankApplication application, long startNanos, SqlServer primary)
+            throws IOException {
+        Map<String, Object> values = new LinkedHashMap<>();
+        values.put("application_outage_ms", Math.round(application.outageMillis(startNanos, System.nanoTime())));
+        values.put("application_failures", application.failures());
+        values.put("application_wrong_answers", application.verify(primary).size());
+        return values;
+    }
+
+    /** The probe's client. */
     public static DataClient writeClient(TestCluster cluster, int waitReplicas) {
         return waitReplicas == 0 ? cluster.servers().dataClient() : DataClient.redisWithWait(waitReplicas, WAIT_MILLIS);
     }
@@ -235,7 +282,7 @@ public final class Demo implements Callable<Integer> {
                 .forEach((phase, millis) -> System.out.printf(Locale.ROOT, "      %-28s %8.1f%n", phase, millis));
         System.out.printf(
                 Locale.ROOT,
-                "==> %s -> %s: the client's write outage was %.1f ms; %d writes acknowledged, %d lost; "
+                "==> %s -> %s: the probe's write outage was %.1f ms; %d writes acknowledged, %d lost; "
                         + "two writers for %.1f ms%n",
                 result.from(),
                 result.to(),
