@@ -9,6 +9,8 @@ usage() {
 usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasticsearch]
                                  [--fault kill|hang|partition|power-loss|switchover] [--client dns|vip|any|sentinel] [--members N] [--rate WRITES_PER_SECOND] [--wait REPLICAS]
                                  [--profile fast|normal|wan] [--warm] [--nodes N] [--embedded-dns] [--baseline script|containers] [--watchers N] [--json]
+       scripts/bench.sh applications [--engine mysql|mariadb] [--fault switchover,kill,hang,power-loss,partition] [--tuned] [--limit SECONDS]
+                                     [--route dns,vip,haproxy,ha-client,ha-client-commits] [--switchovers N] [--watchers N]
        scripts/bench.sh peers [--peer NAME,...] [--engine mysql|redis] [--settings NAME,...] [--fault kill,hang,partition,power-loss] [--runs N]
                               [--orchestrator PATH] [--results FILE [--report-only]] [--chart FILE] [--page FILE] [--json]
        scripts/bench.sh masters [--runs N] [--load-seconds N] [--profile fast|normal|wan] [--json]
@@ -74,6 +76,13 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
              Crashes MySQL primaries N times (default 200) under DML, DDL, XA and log rotation, also during the truncation of the
              binary log and during recovery. Prints how and when each rejoined. Exits with 1 if the members' data then differs.
              Every 25 crashes use a new group and the next seed.
+  applications
+             Runs a HikariCP application on each route beside the probe, through one fault of each kind. Prints each one's time without
+             writes, failed transactions and queries, unknown commits, time from the fault until its latency is normal, time for
+             which it still read from the old primary, and usual latency. Waits for up to 60 s (--limit). Needs root.
+               --tuned          Use timeouts and a DNS cache of 1 s, instead of the defaults.
+               --switchovers N  Instead, N switchovers under 500 transactions per second through ha-client.
+               --watchers N     The masters also serve N idle ha-client processes.
   cancel-window
              Cuts a MariaDB primary off from its replicas N times (default 30), and prints the time from the start of a commit until the
              agent resets its connection. A query timeout that expires earlier completes the commit without a replica. Needs root.
@@ -220,6 +229,12 @@ case $command in
     [[ " $* " != *" --mysql"* ]] || "$home/scripts/install-servers.sh" mysql-8 >&2
     build
     run_java benchmarks org.haarbiter.bench.CrashRejoinBench "$@"
+    ;;
+  applications)
+    need_build_tools
+    "$home/scripts/install-servers.sh" mysql mariadb bind haproxy >&2
+    build
+    run_java benchmarks org.haarbiter.bench.ApplicationsBench "$@"
     ;;
   cancel-window)
     need_build_tools

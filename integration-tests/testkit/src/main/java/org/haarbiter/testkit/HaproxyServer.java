@@ -13,7 +13,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeMap;
 
-/** A real HAProxy process on this machine. Thread-safe. */
+/** A real HAProxy process. Thread-safe. */
 public final class HaproxyServer implements AutoCloseable {
     private final Path directory;
     private final ChildProcess process;
@@ -24,7 +24,7 @@ public final class HaproxyServer implements AutoCloseable {
      * @param directory the directory for all files; it is created
      * @param configuration the configuration, with one {@code stats socket} line, whose path is replaced by {@link #socket}
      */
-    public HaproxyServer(Path directory, String configuration) throws IOException {
+    public HaproxyServer(Path directory, String configuration, Host host) throws IOException {
         this.directory = Files.createDirectories(directory).toAbsolutePath();
         Path file = this.directory.resolve("haproxy.cfg");
         String line = "stats socket " + socket();
@@ -35,7 +35,7 @@ public final class HaproxyServer implements AutoCloseable {
         Files.writeString(file, config);
         this.process = new ChildProcess(
                 "haproxy",
-                Host.local(),
+                host,
                 List.of(ServerBinaries.haproxy().path().toString(), "-db", "-f", file.toString()),
                 this.directory.resolve("haproxy.log"));
     }

@@ -3,8 +3,6 @@ package org.haarbiter.system.integrations;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.sql.Connection;
 import java.sql.DriverManager;
 import java.sql.ResultSet;
@@ -18,8 +16,8 @@ import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.net.FreeEndpoint;
 import org.haarbiter.testkit.HaproxyServer;
+import org.haarbiter.testkit.Host;
 import org.haarbiter.testkit.Polling;
-import org.haarbiter.testkit.SqlServer;
 import org.haarbiter.testkit.TestAccount;
 import org.haarbiter.testkit.cluster.TestCluster;
 
@@ -29,7 +27,6 @@ final class HaproxyFixture implements AutoCloseable {
     static final String READ_BACKEND = "orders-read";
 
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
-    private static final int MEMBERS = 3;
 
     final HostPort writeFrontend;
     final HostPort readFrontend;
@@ -39,31 +36,15 @@ final class HaproxyFixture implements AutoCloseable {
         writeFrontend = FreeEndpoint.at("127.0.0.1");
         readFrontend = FreeEndpoint.at("127.0.0.1");
         haproxy = new HaproxyServer(
-                cluster.spec().workDir().resolve("haproxy"), configuration(cluster, writeFrontend, readFrontend));
+                cluster.spec().workDir().resolve("haproxy"),
+                cluster.haproxySample(writeFrontend, readFrontend).replace("max-lag=5s", "max-lag=1s"),
+                Host.local());
         haproxy.start();
     }
 
     @Override
     public void close() throws IOException {
         haproxy.close();
-    }
-
-    /** The sample, with this machine's addresses and a lower lag threshold. */
-    private static String configuration(TestCluster cluster, HostPort writeFrontend, HostPort readFrontend)
-            throws IOException {
-        String text = Files.readString(Path.of("..", "..", "conf", "haproxy.cfg"))
-                .replace("10.0.1.5:3306", writeFrontend.toString())
-                .replace("10.0.1.5:3307", readFrontend.toString())
-                .replace("max-lag=5s", "max-lag=1s");
-        for (int i = 1; i <= MEMBERS; i++) {
-            SqlServer server = cluster.servers().sqlGroup().servers().get(i - 1);
-            text = text.replace(
-                    "server orders-" + i + " 10.0.1.2" + i + ":3306 check port 9201",
-                    "server " + server.name() + " " + server.address() + " check port "
-                            + cluster.agents().healthAddress(server).port());
-        }
-        assertThat(text).doesNotContain("10.0.1.");
-        return text;
     }
 
     /** Polls the write backend every 10 ms until {@code stop} is set, fails if it ever has two servers, and counts the polls. */

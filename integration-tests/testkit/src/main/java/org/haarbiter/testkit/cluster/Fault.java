@@ -17,7 +17,7 @@ public enum Fault {
     SWITCHOVER;
 
     /** Injects this fault into the primary. */
-    void inject(TestCluster cluster, HaSystem system, DatabaseServer primary) throws IOException {
+    public void inject(TestCluster cluster, HaSystem system, DatabaseServer primary) throws IOException {
         switch (this) {
             case KILL -> primary.kill9();
             case HANG -> primary.freeze();
@@ -34,7 +34,7 @@ public enum Fault {
     }
 
     /** Heals this fault, and restarts the server if it is not running. Its role is left to the HA system. */
-    void heal(TestCluster cluster, DatabaseServer server) throws IOException {
+    public void heal(TestCluster cluster, DatabaseServer server) throws IOException {
         switch (this) {
             case KILL -> {}
             case HANG -> server.thaw();

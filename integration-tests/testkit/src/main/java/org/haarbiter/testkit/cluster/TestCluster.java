@@ -10,6 +10,8 @@ import java.util.function.Function;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.GroupView;
 import org.haarbiter.common.api.MemberView;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.testkit.Checkout;
 import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.DatabaseServer;
 import org.haarbiter.testkit.MysqlServer;
@@ -267,6 +269,25 @@ public final class TestCluster implements AutoCloseable {
     /** Requests a switchover of any group of these masters. Does not wait for it. */
     void switchOver(String group, String to, String reason) throws IOException {
         api().command(new AdminCommand.Switchover(group, to, 0, 0, "bench", reason));
+    }
+
+    /** The text of {@code conf/haproxy.cfg} for the main group, which must have three SQL servers. */
+    public String haproxySample(HostPort writeFrontend, HostPort readFrontend) throws IOException {
+        String text = Files.readString(Checkout.root().resolve("conf/haproxy.cfg"))
+                .replace("10.0.1.5:3306", writeFrontend.toString())
+                .replace("10.0.1.5:3307", readFrontend.toString());
+        int number = 0;
+        for (SqlServer server : servers.sqlGroup().servers()) {
+            number++;
+            text = text.replace(
+                    "server orders-" + number + " 10.0.1.2" + number + ":3306 check port 9201",
+                    "server " + server.name() + " " + server.address() + " check port "
+                            + agents.healthAddress(server).port());
+        }
+        if (text.contains("10.0.1.")) {
+            throw new IllegalStateException("the sample has an address that was not replaced:\n" + text);
+        }
+        return text;
     }
 
     /** Gracefully stops the agents, which leaves the servers as they are, and then the masters. */
