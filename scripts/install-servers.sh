@@ -483,7 +483,7 @@ install_clients() {
     say "clients: $target"
     return
   fi
-  say "clients: installing ioredis into $target"
+  say "clients: installing ioredis and mysql2 into $target"
   rm -rf "$target"
   mkdir -p "$target"
   cp "$source/package.json" "$source/package-lock.json" "$target/"

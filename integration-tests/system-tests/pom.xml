@@ -22,6 +22,10 @@
     <dependency><groupId>org.haarbiter</groupId><artifactId>dns-providers</artifactId><type>test-jar</type><scope>test</scope></dependency>
     <!-- Clients of Redis Sentinel, as applications use them. -->
     <dependency><groupId>io.lettuce</groupId><artifactId>lettuce-core</artifactId><scope>test</scope></dependency>
+    <dependency>
+      <groupId>org.springframework.boot</groupId><artifactId>spring-boot-starter-jdbc</artifactId><version>3.5.16</version><scope>test</scope>
+      <exclusions><exclusion><groupId>org.springframework.boot</groupId><artifactId>spring-boot-starter-logging</artifactId></exclusion></exclusions>
+    </dependency>
     <dependency><groupId>org.redisson</groupId><artifactId>redisson</artifactId><scope>test</scope></dependency>
     <!-- A browser for the console. -->
     <dependency><groupId>org.seleniumhq.selenium</groupId><artifactId>selenium-chrome-driver</artifactId><version>4.53.0</version><scope>test</scope></dependency>

@@ -67,6 +67,7 @@ import org.haarbiter.common.tls.TestCa;
 import org.haarbiter.common.tls.TlsDirectory;
 import org.haarbiter.common.tls.TlsSettings;
 import org.haarbiter.system.RootPrivileges;
+import org.haarbiter.system.client.ScriptedSqlClient;
 import org.haarbiter.testkit.MariadbServer;
 import org.haarbiter.testkit.MysqlServer;
 import org.haarbiter.testkit.Polling;
@@ -950,7 +951,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         EngineNode<SqlServer> newPrimary = nodes.get(1);
         AtomicReference<SqlServer> cachedServer = new AtomicReference<>(oldPrimary.server);
         try (HikariDataSource pool = new HikariDataSource();
-                PyMysqlClient python = new PyMysqlClient()) {
+                ScriptedSqlClient python = new ScriptedSqlClient()) {
             pool.setDataSource(new MysqlDataSource() {
                 @Override
                 public Connection getConnection() throws SQLException {
