@@ -2,6 +2,7 @@ package org.haarbiter.client;
 
 import java.lang.System.Logger.Level;
 import java.sql.SQLException;
+import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 
@@ -28,7 +29,9 @@ final class CommitTable {
     /** Each connection adds at most one row, so removing two keeps the table bounded. */
     private static final int REMOVALS_PER_CONNECTION = 2;
 
-    private static final int READ_ONLY_TRANSACTION = 1792;
+    /** The errors of a transaction that is read-only, or has locked other tables. */
+    private static final Set<Integer> CANNOT_MARK = Set.of(1792, 1100);
+
     private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
 
     private final String table;
@@ -44,49 +47,55 @@ final class CommitTable {
         this.router = router;
     }
 
-    /** Verifies the table, and removes rows of connections that are gone. The session must have no open transaction. */
-    void removeExpired(ServerConnection server) throws SQLException {
+    /** Throws unless the table is usable. The session must have no open transaction. */
+    void verify(ServerConnection server) throws SQLException {
         try {
-            for (int i = 0; i < REMOVALS_PER_CONNECTION; i++) {
-                // By key, because deleting a range would lock the gaps that transactions write to.
-                String expired = server.queryValue(
-                        "SELECT HEX(id), seq, checks FROM " + table + " WHERE " + EXPIRED + " LIMIT 1");
-                if (expired.isEmpty()) {
-                    break;
-                }
-                server.execute("DELETE FROM " + table + " WHERE id = x'" + expired + "' AND " + EXPIRED);
-            }
-            if (!server.jdbc().getAutoCommit()) {
-                server.jdbc().commit();
-            }
+            server.queryValue("SELECT id, seq, checks, used FROM " + table + " LIMIT 0");
+            endTransaction(server);
         } catch (SQLException e) {
-            if (!RoutedConnection.isReadOnlyError(e)) {
-                throw new SQLException(
-                        "Cannot use haCommitTable " + table + ": " + e.getMessage(),
-                        e.getSQLState(),
-                        e.getErrorCode(),
-                        e);
-            }
-            LOG.log(Level.DEBUG, "A later connection removes the expired rows of " + table, e);
+            throw new SQLException(
+                    "Cannot use haCommitTable " + table + ": " + e.getMessage(), e.getSQLState(), e.getErrorCode(), e);
         }
     }
 
-    /** Writes the next number in the open transaction. Returns false if that is read-only. */
+    private static void endTransaction(ServerConnection server) throws SQLException {
+        if (!server.jdbc().getAutoCommit()) {
+            server.jdbc().commit();
+        }
+    }
+
+    /** Writes the next number in the open transaction. Returns false if that cannot write to the table. */
     boolean mark(ServerConnection server) throws SQLException {
         sequence++;
         try {
             server.execute(upsert(sequence, 0, "seq = " + sequence));
             return true;
         } catch (SQLException e) {
-            if (e.getErrorCode() != READ_ONLY_TRANSACTION) {
+            if (!CANNOT_MARK.contains(e.getErrorCode())) {
                 throw e;
             }
             return false;
         }
     }
 
-    void onCommitted() {
+    /** Records that a marked transaction has committed. The first one has added a row, so it removes those of connections that are gone. */
+    void onCommitted(ServerConnection server) {
+        boolean added = !hasRow;
         hasRow = true;
+        try {
+            for (int i = 0; added && i < REMOVALS_PER_CONNECTION; i++) {
+                // By key, because deleting a range would lock the gaps that transactions write to.
+                String expired = server.queryValue("SELECT HEX(id) FROM " + table + " WHERE " + EXPIRED + " LIMIT 1");
+                if (!expired.isEmpty()) {
+                    server.execute("DELETE FROM " + table + " WHERE id = x'" + expired + "' AND " + EXPIRED);
+                }
+                endTransaction(server);
+            }
+        } catch (SQLException e) {
+            // It may have an open transaction that the application knows nothing of.
+            server.abandon();
+            LOG.log(Level.WARNING, "Cannot remove the expired rows of " + table + ": " + e.getMessage());
+        }
     }
 
     /** The outcome of the last marked transaction. Waits for up to {@code haWaitMillis}, and adds its last error to the commit's. */

@@ -187,11 +187,11 @@ final class GroupRouter {
         return due;
     }
 
-    /** Tracks a connection from before its first packet. Returns the newest epoch, or 0 if none is known. */
+    /** Tracks a connection from before its first packet. Returns the epoch of the newest known primary, or 0 if none is known. */
     long register(ServerConnection connection) {
         return locked(() -> {
             connections.add(connection);
-            return newest == null ? 0 : newest.epoch;
+            return newest == null ? 0 : newest.epoch - (newest.holdsTransactions() ? 1 : 0);
         });
     }
 

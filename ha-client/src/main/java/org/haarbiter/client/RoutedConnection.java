@@ -66,7 +66,7 @@ final class RoutedConnection extends JdbcProxy {
         // The URL may turn it off.
         session.setAutoCommit(server.jdbc().getAutoCommit());
         if (commits != null) {
-            commits.removeExpired(server);
+            commits.verify(server);
         }
         return null;
     }
@@ -133,6 +133,8 @@ final class RoutedConnection extends JdbcProxy {
             session.setAutoCommit((Boolean) arguments[0]);
         } else if (method.getName().equals("setReadOnly")) {
             readOnly = (Boolean) arguments[0];
+        } else if (method.getName().equals("setCatalog") || method.getName().equals("setSchema")) {
+            session.onDatabaseChanged();
         }
         RecordedCall setting = new RecordedCall(method, arguments);
         // Only client information has several values.
@@ -201,6 +203,9 @@ final class RoutedConnection extends JdbcProxy {
                     boolean lost = server.closeIfLost(e);
                     if (!mayRepeat || !hadNoEffect(kind, effects, e, lost, server)) {
                         session.apply(effects, false);
+                        if (!lost) {
+                            session.onServerError();
+                        }
                         throw e;
                     }
                     server = beginAgain(e, deadline);
@@ -239,7 +244,7 @@ final class RoutedConnection extends JdbcProxy {
         return isReadOnlyError(error) && (uncommitted || only == Kind.READ || only == Kind.WRITE || only == Kind.DDL);
     }
 
-    static boolean isReadOnlyError(SQLException error) {
+    private static boolean isReadOnlyError(SQLException error) {
         return error.getErrorCode() == 1290 || error.getErrorCode() == 1836;
     }
 
@@ -266,7 +271,7 @@ final class RoutedConnection extends JdbcProxy {
             sent = true;
             Object result = call.on(server);
             if (commits != null && marked) {
-                commits.onCommitted();
+                commits.onCommitted(server);
             }
             session.endTransaction();
             return result;
@@ -359,7 +364,7 @@ final class RoutedConnection extends JdbcProxy {
         return server;
     }
 
-    private void endIfIdle() {
+    void endIfIdle() {
         if (!session.isInTransaction() || connector.existing() == null) {
             reserved = false;
             router.end(connector);

@@ -16,6 +16,7 @@ final class RoutedStatement extends JdbcProxy {
     private final RoutedConnection connection;
     private final Object connectionProxy;
     private final RecordedCall creation;
+    private final int databaseVersion;
 
     /** Null unless the statement is prepared. */
     private final @Nullable String preparedSql;
@@ -32,6 +33,7 @@ final class RoutedStatement extends JdbcProxy {
     RoutedStatement(RoutedConnection connection, Object connectionProxy, Method creator, Object[] arguments) {
         this.connection = connection;
         this.connectionProxy = connectionProxy;
+        this.databaseVersion = connection.session().databaseVersion();
         this.creation = new RecordedCall(creator, arguments);
         this.preparedSql = arguments.length > 0 && arguments[0] instanceof String ? (String) arguments[0] : null;
         this.preparedEffects = preparedSql == null ? List.of() : SqlEffect.of(preparedSql);
@@ -49,10 +51,11 @@ final class RoutedStatement extends JdbcProxy {
         List<RecordedCall> calls = new ArrayList<>(options.values());
         calls.addAll(batch);
         calls.addAll(parameters.values());
-        if (!calls.stream().allMatch(call -> call.repeatable)) {
+        if (!calls.stream().allMatch(call -> call.repeatable)
+                || databaseVersion != connection.session().databaseVersion()) {
             throw RoutedConnection.closedError(
-                    "The statement was not executed: the primary has changed, and a stream or"
-                            + " object among its parameters cannot be sent again.");
+                    "The statement was not executed: the primary has changed, and the statement has a"
+                            + " parameter such as a stream, or was created in another default database.");
         }
         Connection jdbc = target.jdbc();
         Statement created = (Statement) Objects.requireNonNull(creation.applyTo(jdbc));
@@ -94,6 +97,9 @@ final class RoutedStatement extends JdbcProxy {
                 return closed || connection.isClosed() || (!isStale() && current.isClosed());
             case "close":
                 closed = true;
+                if (dropUnrepeatableParameters()) {
+                    connection.endIfIdle();
+                }
                 // Closing a server-side prepared statement would fail on a closed socket.
                 return isStale() ? null : RecordedCall.invoke(current, method, arguments);
             case "getWarnings":
@@ -106,6 +112,11 @@ final class RoutedStatement extends JdbcProxy {
                 // The results of the last execution are where it ran.
                 return RecordedCall.invoke(current, method, arguments);
         }
+    }
+
+    /** After a move, the driver reports such a parameter as missing. Returns whether there was one. */
+    private boolean dropUnrepeatableParameters() {
+        return parameters.values().removeIf(call -> !call.repeatable);
     }
 
     private boolean isStale() {
@@ -153,6 +164,7 @@ final class RoutedStatement extends JdbcProxy {
             // Null is the result of a COMMIT whose response was lost.
             return result != null ? result : emptyResult(method.getReturnType());
         } finally {
+            dropUnrepeatableParameters();
             if (batched) {
                 batch.clear();
                 batchEffects.clear();

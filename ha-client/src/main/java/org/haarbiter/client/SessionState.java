@@ -28,6 +28,7 @@ final class SessionState {
     /** True once a statement may have changed when transactions begin and end. */
     private boolean untracked;
 
+    private int databaseVersion;
     private boolean hasExecuted;
     private boolean moved;
     private boolean mayHaveInsertId;
@@ -76,6 +77,20 @@ final class SessionState {
 
     void beginImplicitly() {
         inTransaction |= !autoCommit;
+    }
+
+    /** An error such as a deadlock ends the server's transaction. In auto-commit mode, each later statement then commits by itself. */
+    void onServerError() {
+        partlyCommitted |= inTransaction && autoCommit;
+    }
+
+    /** Changes whenever the default database may have. A driver may bind a statement to the one in which it was created. */
+    int databaseVersion() {
+        return databaseVersion;
+    }
+
+    void onDatabaseChanged() {
+        databaseVersion++;
     }
 
     void endTransaction() {
@@ -127,6 +142,7 @@ final class SessionState {
         previousLost = false;
         for (SqlEffect effect : effects) {
             pinned |= effect.pins;
+            databaseVersion += effect.changesDatabase ? 1 : 0;
             Kind kind = effect.kind;
             if (kind == Kind.OTHER || (kind == Kind.NEXT_TRANSACTION && autoCommit)) {
                 stopTracking();

@@ -50,6 +50,7 @@ final class SqlEffect {
     /** True if it leaves state that another connection cannot be given: a user variable, a temporary table or a named lock. */
     final boolean pins;
 
+    final boolean changesDatabase;
     final boolean readsInsertId;
     final boolean readsSequence;
 
@@ -65,6 +66,7 @@ final class SqlEffect {
                 || (kind == Kind.SETTING && (code.contains("(") || code.contains("?")));
         readsInsertId = (code.contains("LAST_INSERT_ID") || code.contains("IDENTITY"))
                 && INSERT_ID.matcher(code).find();
+        changesDatabase = kind == Kind.SETTING && code.startsWith("USE");
         readsSequence = code.contains("LASTVAL(") || code.contains("PREVIOUS VALUE FOR");
         readsPrevious = code.contains("FOUND_ROWS(") || code.contains("ROW_COUNT(") || code.startsWith("SHOW WARNINGS");
     }

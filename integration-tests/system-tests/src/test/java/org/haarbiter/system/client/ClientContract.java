@@ -341,6 +341,14 @@ abstract class ClientContract {
         primary.executeAsRoot(
                 "SET sql_log_bin=1", "INSERT INTO app.ha_commits VALUES (x'01', 1, 0, NOW() - INTERVAL 2 DAY)");
         try (Connection connection = connect(url("mysql") + BankApplication.COMMIT_TABLE_OPTION)) {
+            connection.setAutoCommit(false);
+            insert(connection);
+            connection.commit();
+            execute(connection, "LOCK TABLES writes WRITE");
+            long id = insert(connection);
+            connection.commit();
+            execute(connection, "UNLOCK TABLES");
+            assertThat(isStored(id)).isTrue();
             assertThat(query(connection, "SELECT COUNT(*) FROM ha_commits WHERE used < NOW() - INTERVAL 1 DAY"))
                     .isEqualTo("0");
         }
