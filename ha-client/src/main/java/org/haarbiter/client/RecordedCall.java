@@ -18,6 +18,7 @@ final class RecordedCall {
     /** False if an argument may have changed or been consumed, such as a stream. */
     final boolean repeatable;
 
+    @SuppressWarnings("JavaUtilDate") // JDBC's own types extend it.
     RecordedCall(Method method, Object[] original) {
         this.method = method;
         this.arguments = original.clone();
