@@ -302,7 +302,7 @@ public final class SentinelServer implements AutoCloseable {
                                 TimeUnit.MILLISECONDS);
             }
             if (pending.size() >= MAX_PIPELINED) {
-                reject(context, "more than " + MAX_PIPELINED + " pipelined commands are pending");
+                reject("more than " + MAX_PIPELINED + " pipelined commands are pending");
                 return;
             }
             pending.add(request);
@@ -420,7 +420,7 @@ public final class SentinelServer implements AutoCloseable {
             return sent;
         }
 
-        private void reject(ChannelHandlerContext context, String message) {
+        private void reject(String message) {
             write(List.of(RespReply.error("Protocol error: " + message))).addListener(ChannelFutureListener.CLOSE);
         }
 
@@ -436,7 +436,7 @@ public final class SentinelServer implements AutoCloseable {
             }
             if (error instanceof DecoderException) {
                 recordProtocolError(String.valueOf(error.getMessage()));
-                reject(context, String.valueOf(error.getMessage()));
+                reject(String.valueOf(error.getMessage()));
                 return;
             }
             // PrematureChannelClosureException: the client disconnected in the middle of a command.
