@@ -2,9 +2,12 @@
 
 listen: "127.0.0.1:8080"
 # allowed-hosts: [members.example]  # host names that clients use, in addition to IP addresses and localhost; others are rejected
+# masters: ["10.0.1.11:7601", "10.0.1.12:7601", "10.0.1.13:7601"]   # their 'sentinel' addresses. Without them, a lost primary blocks
+#                                   # requests for seconds. Secured by sentinel-credentials-file and sentinel-ca-file, if set
 # dns: ["10.0.1.53:53"]             # servers that resolve the groups' names (default: the system resolver)
 credentials-file: member-credentials.yaml   # 'user:' and 'password:' of an account on all groups, readable by its owner only
-# ca-file: ca.crt                   # the servers' CA. A certificate must include the address that the group's name resolves to.
+# ca-file: ca.crt                   # the servers' CA. A certificate must include the address that a group's name resolves to,
+                                    # and with 'masters' also the name in 'writes'.
                                     # Without it, the password is sent to an unverified server
 # retry-timeout-millis: 2000        # how long a request waits for a failover before the client is told to retry
 # connections: 24                   # maximum per group. The total of all service instances must fit into the servers' max_connections

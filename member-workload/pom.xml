@@ -95,6 +95,7 @@
   <dependencies>
     <dependency><groupId>org.haarbiter</groupId><artifactId>ha-common</artifactId></dependency>
     <dependency><groupId>org.haarbiter</groupId><artifactId>ha-common</artifactId><type>test-jar</type><scope>test</scope></dependency>
+    <dependency><groupId>org.haarbiter</groupId><artifactId>ha-client</artifactId></dependency>
     <dependency><groupId>info.picocli</groupId><artifactId>picocli</artifactId></dependency>
     <dependency><groupId>com.fasterxml.jackson.core</groupId><artifactId>jackson-databind</artifactId></dependency>
     <dependency><groupId>org.flywaydb</groupId><artifactId>flyway-core</artifactId></dependency>

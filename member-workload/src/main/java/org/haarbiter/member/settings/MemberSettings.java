@@ -55,6 +55,8 @@ public record MemberSettings(
     /**
      * How the service connects to the groups.
      *
+     * @param masters the masters' Sentinel listeners, which announce the primaries; empty to find these only by their names
+     * @param masterSecurity for those listeners
      * @param dns the DNS servers for the groups' names; empty for the system resolver
      * @param credentials the account used on all groups
      * @param ca the CA of the servers' certificates; null if servers are not verified
@@ -62,12 +64,15 @@ public record MemberSettings(
      * @param connections the maximum number of connections per group; further requests are queued
      */
     public record Access(
+            List<HostPort> masters,
+            ClientSecurity masterSecurity,
             List<HostPort> dns,
             Credentials credentials,
             @Nullable Path ca,
             int graceMillis,
             int connections) {
         public Access {
+            masters = List.copyOf(masters);
             dns = List.copyOf(dns);
         }
     }
@@ -280,6 +285,8 @@ public record MemberSettings(
                         .toList(),
                 ReadSettings.read(root.section("reads")),
                 new Access(
+                        root.hostPorts("masters", 0, 9),
+                        ClientSecurity.read(root, "sentinel-"),
                         root.hostPorts("dns", 0, 9),
                         consumerOnly ? new Credentials("?", "?") : credentials(root),
                         ClientSecurity.readCa(root, "ca-file"),

@@ -2,26 +2,27 @@ package org.haarbiter.member.store;
 
 import java.io.IOException;
 import java.io.PrintWriter;
+import java.net.UnknownHostException;
 import java.sql.Connection;
+import java.sql.Driver;
 import java.sql.DriverManager;
 import java.sql.SQLException;
 import java.sql.SQLFeatureNotSupportedException;
 import java.util.List;
+import java.util.Objects;
 import java.util.Properties;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import java.util.concurrent.locks.LockSupport;
 import java.util.logging.Logger;
+import java.util.stream.Collectors;
 import javax.sql.DataSource;
+import org.haarbiter.client.HaDriver;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.settings.Credentials;
 import org.haarbiter.member.dns.DnsResolver;
+import org.haarbiter.member.settings.ClientSecurity;
 import org.jspecify.annotations.Nullable;
 
-/** Connects to the address that the group's DNS name currently resolves to. Thread-safe. */
+/** Connects to a group's primary through {@code ha-client}, or to the address that a DNS name currently resolves to. Thread-safe. */
 final class GroupDataSource implements DataSource {
     /**
      * The driver's options. A hung server must not block a thread forever, but an overloaded host needs time to accept.
@@ -48,7 +49,10 @@ final class GroupDataSource implements DataSource {
     /** The divisor for the pause between attempts: a pause lengthens an outage by at most 5%. */
     private static final int BACKOFF_DIVISOR = 20;
 
-    private static final long POLL_MILLIS = 100;
+    /** As long as the pool's timeout. The executor decides whether a request waits any longer. */
+    private static final String WAIT_MILLIS = "1000";
+
+    private static final Driver HA_CLIENT = new HaDriver();
 
     private final DnsResolver resolver;
     private final HostPort target;
@@ -56,12 +60,11 @@ final class GroupDataSource implements DataSource {
     private final @Nullable CaTrustStore trustStore;
     private final Properties account = new Properties();
 
-    /** The address of the latest connection; empty before the first. */
-    private volatile String lastAddress = "";
+    /** The parameters of {@code ha-client}; empty to use only DNS. */
+    private final Properties routing = new Properties();
 
     private volatile long lastDemandNanos = System.nanoTime() - DEMAND_WINDOW_NANOS;
     private volatile @Nullable SQLException lastFailure;
-    private volatile Runnable moveListener = () -> {};
 
     /**
      * Creates the data source for one group.
@@ -86,6 +89,7 @@ final class GroupDataSource implements DataSource {
         this.target = original.target;
         this.options = options;
         account.putAll(original.account);
+        routing.putAll(original.routing);
     }
 
     /** A data source for the same group whose statements may take an hour. */
@@ -93,9 +97,24 @@ final class GroupDataSource implements DataSource {
         return new GroupDataSource(this, SCHEMA_CHANGE_OPTIONS);
     }
 
-    /** Sets the action to run before connecting to a server that has replaced the previous one in DNS. */
-    void setMoveListener(Runnable listener) {
-        moveListener = listener;
+    /**
+     * Makes the connections follow the primary that these masters announce. Call it before the first connection.
+     *
+     * @param defaultGroup the arbiter's name for the group, unless the target's name begins with {@code GROUP-rw}
+     */
+    void followPrimary(List<HostPort> masters, ClientSecurity security, String defaultGroup) {
+        routing.setProperty(
+                "haMasters", masters.stream().map(HostPort::toString).collect(Collectors.joining(",")));
+        routing.setProperty("haWaitMillis", WAIT_MILLIS);
+        if (!target.host().split("\\.", 2)[0].endsWith("-rw")) {
+            routing.setProperty("haGroup", defaultGroup);
+        }
+        if (security.credentials() != null) {
+            routing.setProperty("haPassword", security.credentials().password());
+        }
+        if (security.ca() != null) {
+            routing.setProperty("haCaFile", security.ca().toString());
+        }
     }
 
     /** Records that a caller is waiting for a connection. */
@@ -135,74 +154,31 @@ final class GroupDataSource implements DataSource {
     }
 
     private Connection connect() throws SQLException {
-        List<String> addresses;
+        Properties properties;
         try {
-            addresses = resolver.resolveAll(target.host());
+            properties = trustStore == null ? account : trustStore.withTrustStore(account);
+        } catch (IOException e) {
+            throw new SQLException(String.valueOf(e.getMessage()), "08001", e);
+        }
+        if (!routing.isEmpty()) {
+            Properties routed = new Properties();
+            routed.putAll(properties);
+            routed.putAll(routing);
+            try {
+                return Objects.requireNonNull(HA_CLIENT.connect("jdbc:ha:mysql://" + target + "/" + options, routed));
+            } catch (SQLException e) {
+                // Without masters it asks the system's resolver, and the configured DNS servers may know more.
+                if (!(e.getCause() instanceof UnknownHostException)) {
+                    throw e;
+                }
+            }
+        }
+        try {
+            HostPort address = new HostPort(resolver.resolveAll(target.host()).get(0), target.port());
+            return DriverManager.getConnection("jdbc:mysql://" + address + "/" + options, properties);
         } catch (IOException e) {
             throw new SQLException("cannot resolve " + target.host() + ": " + e.getMessage(), "08001", e);
         }
-        Properties properties = account;
-        if (trustStore != null) {
-            try {
-                properties = trustStore.withTrustStore(account);
-            } catch (IOException e) {
-                throw new SQLException(String.valueOf(e.getMessage()), "08001", e);
-            }
-        }
-        if (hasMoved(addresses)) {
-            // Once lastAddress changes, polling can no longer detect this move.
-            moveListener.run();
-        }
-        String address = addresses.get(0);
-        lastAddress = address;
-        return connectUnlessMoved("jdbc:mysql://" + new HostPort(address, target.port()) + "/" + options, properties);
-    }
-
-    /**
-     * Connects, but aborts if the name starts resolving to another server. Otherwise a hung server would block this
-     * thread for 2 s.
-     */
-    private Connection connectUnlessMoved(String url, Properties properties) throws SQLException {
-        CompletableFuture<Connection> future = new CompletableFuture<>();
-        DaemonThreads.create("connection-opener", () -> {
-                    try {
-                        Connection connection = DriverManager.getConnection(url, properties);
-                        if (!future.complete(connection)) {
-                            connection.close();
-                        }
-                    } catch (SQLException | RuntimeException e) {
-                        future.completeExceptionally(e);
-                    }
-                })
-                .start();
-        while (true) {
-            try {
-                return future.get(POLL_MILLIS, TimeUnit.MILLISECONDS);
-            } catch (TimeoutException e) {
-                if (hasMoved() && future.cancel(false)) {
-                    throw new SQLException(target.host() + " now resolves to another address", "08001", e);
-                }
-            } catch (ExecutionException e) {
-                throw e.getCause() instanceof SQLException cause ? cause : new SQLException(e.getCause());
-            } catch (InterruptedException e) {
-                Thread.currentThread().interrupt();
-                boolean unused = future.cancel(false);
-                throw new SQLException("the service is shutting down", "08001", e);
-            }
-        }
-    }
-
-    /** Whether the name no longer resolves to the address of the latest connection. */
-    boolean hasMoved() {
-        try {
-            return !lastAddress.isEmpty() && hasMoved(resolver.resolveAll(target.host()));
-        } catch (IOException e) {
-            return false;
-        }
-    }
-
-    private boolean hasMoved(List<String> addresses) {
-        return !lastAddress.isEmpty() && !addresses.contains(lastAddress);
     }
 
     @Override

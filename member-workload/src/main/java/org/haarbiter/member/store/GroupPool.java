@@ -7,8 +7,6 @@ import java.sql.SQLTransientConnectionException;
 import java.util.EnumMap;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicBoolean;
 import javax.sql.DataSource;
@@ -37,9 +35,6 @@ final class GroupPool {
     private final HikariDataSource pool;
     private final GroupDataSource source;
 
-    /** The connections with a transaction in progress. */
-    private final Set<Connection> busy = ConcurrentHashMap.newKeySet();
-
     /** The permits of each step; each transaction in progress holds one, with its connection. */
     private final Map<Step, Semaphore> slots = new EnumMap<>(Step.class);
 
@@ -58,28 +53,6 @@ final class GroupPool {
         }
         this.pool = pool;
         this.source = source;
-        source.setMoveListener(this::closeConnections);
-    }
-
-    /**
-     * Closes the connections to an unresponsive server once the DNS name has moved. A hung or partitioned server would
-     * block each transaction until its socket timeout.
-     */
-    void evict() {
-        if (isUnresponsive() && source.hasMoved()) {
-            closeConnections();
-        }
-    }
-
-    private void closeConnections() {
-        pool.getHikariPoolMXBean().softEvictConnections();
-        for (Connection connection : busy) {
-            try {
-                connection.abort(Runnable::run);
-            } catch (SQLException e) {
-                LOG.debug("cannot abort a connection that is already closed", e);
-            }
-        }
     }
 
     void onRequest() {
@@ -133,7 +106,6 @@ final class GroupPool {
         boolean committing = false;
         source.recordDemand();
         try (Connection connection = pool.getConnection()) {
-            busy.add(connection);
             try {
                 if (!transaction) {
                     return work.run(connection);
@@ -147,8 +119,6 @@ final class GroupPool {
                     rollBack(connection);
                 }
                 throw e;
-            } finally {
-                busy.remove(connection);
             }
         } catch (SQLException e) {
             String state = e.getSQLState();

@@ -87,8 +87,6 @@ final class ShardExecutor implements AutoCloseable {
     private final Map<QueueKey, Semaphore> queues = new ConcurrentHashMap<>();
     private final Semaphore probeSlots = new Semaphore(MAX_PROBED_GROUPS);
     private final Semaphore replicaReads = new Semaphore(MAX_REPLICA_READS);
-    private final ScheduledThreadPoolExecutor evictor =
-            new ScheduledThreadPoolExecutor(1, DaemonThreads.factory("connection-evictor"));
     private volatile boolean closing;
 
     ShardExecutor(MemberSettings settings, int graceMillis) throws IOException {
@@ -99,11 +97,6 @@ final class ShardExecutor implements AutoCloseable {
         this.graceNanos = TimeUnit.MILLISECONDS.toNanos(graceMillis);
         this.rowLocks = new RowLockQueue(graceNanos);
         this.resolver = new DnsResolver(settings.access().dns());
-        var unused = evictor.scheduleWithFixedDelay(
-                () -> groups.values().forEach(GroupPool::evict),
-                PROBE_INTERVAL_MILLIS,
-                PROBE_INTERVAL_MILLIS,
-                TimeUnit.MILLISECONDS);
     }
 
     GroupPool group(String name) {
@@ -111,16 +104,20 @@ final class ShardExecutor implements AutoCloseable {
         if (groupSettings == null) {
             throw new IllegalArgumentException("no group " + name);
         }
-        return pool(name, groupSettings.writes(), LIFETIME_MILLIS);
+        return pool(name, groupSettings.writes(), true);
     }
 
     /** The connection pool for the servers that this name resolves to. */
-    private GroupPool pool(String name, HostPort target, long lifetimeMillis) {
+    private GroupPool pool(String name, HostPort target, boolean primary) {
         return groups.computeIfAbsent(name, key -> {
             HikariConfig pool = new HikariConfig();
             pool.setPoolName(name);
             GroupDataSource source =
                     new GroupDataSource(resolver, target, settings.access().credentials(), trustStore);
+            if (primary && !settings.access().masters().isEmpty()) {
+                source.followPrimary(
+                        settings.access().masters(), settings.access().masterSecurity(), name);
+            }
             pool.setDataSource(source);
             pool.setTransactionIsolation("TRANSACTION_READ_COMMITTED");
             pool.setMaximumPoolSize(settings.access().connections());
@@ -130,7 +127,7 @@ final class ShardExecutor implements AutoCloseable {
             pool.setValidationTimeout(500);
             // Shorter than the server's wait_timeout; see GroupDataSource.
             pool.setIdleTimeout(20_000);
-            pool.setMaxLifetime(lifetimeMillis);
+            pool.setMaxLifetime(primary ? LIFETIME_MILLIS : REPLICA_LIFETIME_MILLIS);
             pool.setInitializationFailTimeout(-1);
             pool.setScheduledExecutor(housekeeper);
             pool.setExceptionOverrideClassName(ReadOnlyEvictionPolicy.class.getName());
@@ -336,7 +333,7 @@ final class ShardExecutor implements AutoCloseable {
     /** The pool for the local replicas of a group that has the setting {@code reads}. */
     GroupPool replicas(String name) {
         HostPort reads = Objects.requireNonNull(settings.groups().get(name)).reads();
-        return pool(name + " (replicas)", Objects.requireNonNull(reads), REPLICA_LIFETIME_MILLIS);
+        return pool(name + " (replicas)", Objects.requireNonNull(reads), false);
     }
 
     /** Makes one attempt on a local replica. Returns null if the replicas are busy or unresponsive. */
@@ -366,6 +363,5 @@ final class ShardExecutor implements AutoCloseable {
         closing = true;
         groups.values().forEach(GroupPool::close);
         housekeeper.shutdownNow();
-        evictor.shutdownNow();
     }
 }

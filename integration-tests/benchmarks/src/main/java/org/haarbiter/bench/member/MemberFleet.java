@@ -473,10 +473,16 @@ public final class MemberFleet implements AutoCloseable {
     private String settingsHeader(String listen) {
         return """
                 listen: "%s"
+                masters: [%s]
                 dns: ["%s"]
                 credentials-file: member-credentials.yaml
                 groups:
-                """.formatted(listen, cluster.dns().server().address());
+                """.formatted(
+                        listen,
+                        cluster.masters().sentinelAddresses().stream()
+                                .map(address -> "\"" + address + "\"")
+                                .collect(Collectors.joining(", ")),
+                        cluster.dns().server().address());
     }
 
     /**
