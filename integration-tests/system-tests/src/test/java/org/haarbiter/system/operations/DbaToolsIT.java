@@ -330,6 +330,9 @@ class DbaToolsIT {
                 "GRANT READ_ONLY ADMIN ON *.* TO bypass",
                 "GRANT bypass TO tools",
                 "GRANT tools TO heartbeat",
+                // As root has. A former primary would otherwise disconnect it, and a check would see its session only
+                // by chance.
+                "GRANT CONNECTION ADMIN ON *.* TO heartbeat",
                 "SET DEFAULT ROLE tools FOR heartbeat");
         String[] heartbeat = {
             "pt-heartbeat",
