@@ -79,8 +79,9 @@ final class CommitTable {
     }
 
     /** Records that a marked transaction has committed. The first one has added a row, so it removes those of connections that are gone. */
-    void onCommitted(ServerConnection server) {
-        boolean added = !hasRow;
+    void onCommitted(ServerConnection server, boolean movable) {
+        // A failure closes the connection, which only a session that can move survives.
+        boolean added = !hasRow && movable;
         hasRow = true;
         try {
             for (int i = 0; added && i < REMOVALS_PER_CONNECTION; i++) {

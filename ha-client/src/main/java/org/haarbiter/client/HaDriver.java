@@ -17,6 +17,9 @@ import org.jspecify.annotations.Nullable;
  * the transaction did not commit, and SQLSTATE 08007 if that is unknown.
  */
 public final class HaDriver implements Driver {
+    /** The name for which {@link Connection#getClientInfo(String)} returns the host of the connection's current server, normally an IP address. */
+    public static final String SERVER_HOST = "haServerHost";
+
     static final String URL_PREFIX = "jdbc:ha:";
 
     static {

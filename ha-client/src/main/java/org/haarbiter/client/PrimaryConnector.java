@@ -135,16 +135,16 @@ final class PrimaryConnector {
         }
         InetSocketAddress named = settings.name.resolve();
         if (named.isUnresolved()) {
-            // If the last primary is only restarting, it is worth waiting for.
+            UnknownHostException unknown = new UnknownHostException(settings.name.host);
+            if (last != null) {
+                // The last primary may only be restarting, so this is worth waiting for.
+                unknown.initCause(lastFailure != null ? lastFailure : new IOException(last + " is read-only"));
+            }
             throw new SQLTransientConnectionException(
                     "No master reports the primary of group " + settings.group + ", and the host " + settings.name.host
                             + " is unknown.",
                     "08001",
-                    lastFailure != null
-                            ? lastFailure
-                            : last == null
-                                    ? new UnknownHostException(settings.name.host)
-                                    : new IOException(last + " is read-only"));
+                    unknown);
         }
         ServerConnection opened =
                 open(new Endpoint(named.getAddress().getHostAddress(), named.getPort()), null, millisUntil(deadline));
@@ -177,7 +177,8 @@ final class PrimaryConnector {
         // The drivers also use the SQLSTATE of a lost connection when they reject a server themselves.
         boolean reported = error.getErrorCode() > 0;
         for (Throwable cause = error; cause != null; cause = cause.getCause()) {
-            if (cause instanceof CertificateException || cause instanceof UnknownHostException) {
+            if (cause instanceof CertificateException
+                    || (cause instanceof UnknownHostException && cause.getCause() == null)) {
                 return false;
             }
             reported |= cause instanceof IOException;

@@ -100,6 +100,11 @@ final class RoutedConnection extends JdbcProxy {
                 return arguments.length == 0 ? rollback(call) : callIdempotent(call);
             case "setSavepoint":
                 return execute(null, SqlEffect.of("SAVEPOINT s"), call);
+            case "getClientInfo":
+                return callIdempotent(
+                        arguments.length == 1 && HaDriver.SERVER_HOST.equals(arguments[0])
+                                ? server -> server.address.host
+                                : call);
             case "unwrap":
                 Object unwrapped = callIdempotent(call);
                 session.stopTracking();
@@ -134,7 +139,7 @@ final class RoutedConnection extends JdbcProxy {
         } else if (method.getName().equals("setReadOnly")) {
             readOnly = (Boolean) arguments[0];
         } else if (method.getName().equals("setCatalog") || method.getName().equals("setSchema")) {
-            session.onDatabaseChanged();
+            session.onDatabaseSet(String.valueOf(arguments[0]));
         }
         RecordedCall setting = new RecordedCall(method, arguments);
         // Only client information has several values.
@@ -271,7 +276,7 @@ final class RoutedConnection extends JdbcProxy {
             sent = true;
             Object result = call.on(server);
             if (commits != null && marked) {
-                commits.onCommitted(server);
+                commits.onCommitted(server, !session.isPinned());
             }
             session.endTransaction();
             return result;

@@ -29,6 +29,10 @@ final class SessionState {
     private boolean untracked;
 
     private int databaseVersion;
+
+    /** Empty if unknown. */
+    private String database = "";
+
     private boolean hasExecuted;
     private boolean moved;
     private boolean mayHaveInsertId;
@@ -89,8 +93,9 @@ final class SessionState {
         return databaseVersion;
     }
 
-    void onDatabaseChanged() {
-        databaseVersion++;
+    void onDatabaseSet(String name) {
+        databaseVersion += name.equals(database) ? 0 : 1;
+        database = name;
     }
 
     void endTransaction() {
@@ -140,11 +145,16 @@ final class SessionState {
     void apply(List<SqlEffect> effects, boolean succeeded) {
         hasExecuted = true;
         previousLost = false;
-        for (SqlEffect effect : effects) {
+        for (int i = 0; i < effects.size(); i++) {
+            SqlEffect effect = effects.get(i);
             pinned |= effect.pins;
-            databaseVersion += effect.changesDatabase ? 1 : 0;
+            if (effect.changesDatabase) {
+                databaseVersion++;
+                database = "";
+            }
             Kind kind = effect.kind;
-            if (kind == Kind.OTHER || (kind == Kind.NEXT_TRANSACTION && autoCommit)) {
+            boolean beginsNext = i + 1 < effects.size() && effects.get(i + 1).kind == Kind.BEGIN;
+            if (kind == Kind.OTHER || (kind == Kind.NEXT_TRANSACTION && autoCommit && !beginsNext)) {
                 stopTracking();
             }
             if (kind == Kind.BEGIN || kind == Kind.COMMIT || kind == Kind.ROLLBACK) {

@@ -14,6 +14,7 @@ import java.util.Properties;
 import java.util.concurrent.locks.LockSupport;
 import java.util.logging.Logger;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import javax.sql.DataSource;
 import org.haarbiter.client.HaDriver;
 import org.haarbiter.common.model.HostPort;
@@ -168,7 +169,8 @@ final class GroupDataSource implements DataSource {
                 return Objects.requireNonNull(HA_CLIENT.connect("jdbc:ha:mysql://" + target + "/" + options, routed));
             } catch (SQLException e) {
                 // Without masters it asks the system's resolver, and the configured DNS servers may know more.
-                if (!(e.getCause() instanceof UnknownHostException)) {
+                if (Stream.<Throwable>iterate(e, Objects::nonNull, Throwable::getCause)
+                        .noneMatch(UnknownHostException.class::isInstance)) {
                     throw e;
                 }
             }

@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.stream.Collectors;
+import org.haarbiter.client.HaDriver;
 import org.haarbiter.member.breaker.Breaker;
 import org.haarbiter.member.core.Account;
 import org.haarbiter.member.core.AccountLockedException;
@@ -184,7 +185,11 @@ public final class ShardReader {
 
     private static <T> Work<T> counted(RemoteReadCounter counter, Work<T> work) {
         return connection -> {
-            counter.onQuery(connection.unwrap(JdbcConnection.class).getHost());
+            String routed = connection.getClientInfo(HaDriver.SERVER_HOST);
+            counter.onQuery(
+                    routed != null
+                            ? routed
+                            : connection.unwrap(JdbcConnection.class).getHost());
             return work.run(connection);
         };
     }

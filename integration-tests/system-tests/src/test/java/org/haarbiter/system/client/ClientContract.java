@@ -25,6 +25,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.FutureTask;
 import javax.net.ServerSocketFactory;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
+import org.haarbiter.client.HaDriver;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.tls.TestCa;
@@ -206,6 +207,8 @@ abstract class ClientContract {
 
             assertThat(query(moved, "SELECT @@time_zone")).isEqualTo("+03:00");
             assertThat(moved.getTransactionIsolation()).isEqualTo(Connection.TRANSACTION_SERIALIZABLE);
+            assertThat(moved.getClientInfo(HaDriver.SERVER_HOST))
+                    .isEqualTo(primary.address().host());
             assertThat(open.next() ? open.getInt(1) : 0).isEqualTo(7);
             assertFails("08003", () -> query(moved, "SELECT LAST_INSERT_ID()"));
             assertThat(batch.executeBatch()).hasSize(2);
