@@ -89,7 +89,7 @@ final class RoutedConnection extends JdbcProxy {
                 return isClosed() ? callIdempotent(call) : (Object) session.isAutoCommit();
             case "getWarnings":
             case "clearWarnings":
-                return connector.existing() == null && !isClosed() ? null : callIdempotent(call);
+                return callIfConnected(call);
             case "createStatement":
             case "prepareStatement":
             case "prepareCall":
@@ -238,9 +238,10 @@ final class RoutedConnection extends JdbcProxy {
     /** True if statements that failed outside a transaction have left nothing that survives their connection. */
     private boolean hadNoEffect(
             @Nullable Kind only, List<SqlEffect> effects, SQLException error, boolean lost, ServerConnection server) {
-        boolean uncommitted = (!session.isAutoCommit() || (!effects.isEmpty() && effects.get(0).kind == Kind.BEGIN))
+        boolean begins = !effects.isEmpty() && effects.get(0).kind == Kind.BEGIN;
+        boolean uncommitted = (begins || !session.isAutoCommit())
                 && effects.stream()
-                        .skip(!effects.isEmpty() && effects.get(0).kind == Kind.BEGIN ? 1 : 0)
+                        .skip(begins ? 1 : 0)
                         .allMatch(effect -> effect.kind == Kind.READ || effect.kind == Kind.WRITE);
         if (lost) {
             // Not after a timeout, or an administrator's KILL: the statement itself may be the cause.
@@ -266,7 +267,7 @@ final class RoutedConnection extends JdbcProxy {
 
     private @Nullable Object commit(Call call) throws SQLException {
         if (!session.isInTransaction()) {
-            return endNothing(call);
+            return callIfConnected(call);
         }
         boolean marked = false;
         boolean sent = false;
@@ -313,7 +314,7 @@ final class RoutedConnection extends JdbcProxy {
 
     private @Nullable Object rollback(Call call) throws SQLException {
         if (!session.isInTransaction()) {
-            return endNothing(call);
+            return callIfConnected(call);
         }
         ServerConnection server = null;
         try {
@@ -333,8 +334,8 @@ final class RoutedConnection extends JdbcProxy {
         }
     }
 
-    /** A commit or rollback outside a transaction needs no primary. */
-    private @Nullable Object endNothing(Call call) throws SQLException {
+    /** For a call that would do nothing on a new connection, such as a commit outside a transaction, and so waits for no primary. */
+    private @Nullable Object callIfConnected(Call call) throws SQLException {
         return connector.existing() == null && !isClosed() ? null : callIdempotent(call);
     }
 

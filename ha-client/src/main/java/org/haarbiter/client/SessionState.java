@@ -83,7 +83,7 @@ final class SessionState {
         inTransaction |= !autoCommit;
     }
 
-    /** An error such as a deadlock ends the server's transaction. In auto-commit mode, each later statement then commits by itself. */
+    /** An error such as a deadlock ends the server's transaction. In auto-commit mode, each later statement then commits automatically. */
     void onServerError() {
         partlyCommitted |= inTransaction && autoCommit;
     }
