@@ -720,7 +720,7 @@ public final class MasterNode implements AutoCloseable {
             }
             if (sentinel != null) {
                 // The drain must still end within the primary's lease, which is at least four intervals.
-                sentinel.routes().onApplied(after, settings.timing().heartbeatIntervalMillis());
+                sentinel.routes().onApplied(after, isLeader, settings.timing().heartbeatIntervalMillis());
             }
         }
 

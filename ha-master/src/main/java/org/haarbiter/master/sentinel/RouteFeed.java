@@ -60,6 +60,14 @@ public final class RouteFeed {
     /** About 10 KB, which a socket accepts at once. */
     private static final int ROUTES_PER_WRITE = 100;
 
+    /**
+     * A follower only repeats the leader's messages, for clients that cannot reach the leader. It waits 1 ms for this many clients, so
+     * that a large number does not take CPU time from the switch, and then sends only its latest state.
+     */
+    private static final int WATCHERS_PER_FOLLOWER_MILLI = 5;
+
+    private static final int MAX_FOLLOWER_DELAY_MILLIS = 200;
+
     /** A switchover that waits for the clients' transactions. */
     private static final class Drain {
         final String epoch;
@@ -83,7 +91,7 @@ public final class RouteFeed {
     private final Map<String, Drain> drains = new ConcurrentHashMap<>();
     private final AtomicBoolean deliveryScheduled = new AtomicBoolean();
     private volatile ClusterState state = ClusterState.empty();
-    private volatile boolean watched;
+    private volatile int watcherCount;
 
     /**
      * Creates a feed without clients.
@@ -102,10 +110,10 @@ public final class RouteFeed {
      *
      * @param graceMillis how long a switchover waits for open transactions
      */
-    public void onApplied(ClusterState after, int graceMillis) {
+    public void onApplied(ClusterState after, boolean leading, int graceMillis) {
         ClusterState before = state;
         state = after;
-        if (!watched) {
+        if (watcherCount == 0) {
             return;
         }
         int added = 0;
@@ -126,7 +134,7 @@ public final class RouteFeed {
                     .filter(name -> after.group(name) == null)
                     .forEach(changed::add);
         }
-        scheduleDelivery();
+        scheduleDelivery(leading ? 0 : Math.min(MAX_FOLLOWER_DELAY_MILLIS, watcherCount / WATCHERS_PER_FOLLOWER_MILLI));
     }
 
     /**
@@ -166,7 +174,7 @@ public final class RouteFeed {
         if (request.size() > 2 && request.get(1).equalsIgnoreCase("WATCH")) {
             List<String> groups = request.subList(2, request.size());
             BitSet filter = watchers.computeIfAbsent(watcher, unused -> new BitSet());
-            watched = true;
+            watcherCount = watchers.size();
             return quorumMessage().thenAcceptAsync(quorum -> answer(watcher, filter, groups, quorum), thread);
         }
         if (request.size() == 4 && request.get(1).equalsIgnoreCase("IDLE")) {
@@ -191,7 +199,7 @@ public final class RouteFeed {
 
     void onClosed(Watcher watcher) {
         if (watchers.remove(watcher) != null) {
-            watched = !watchers.isEmpty();
+            watcherCount = watchers.size();
             drains.forEach((group, drain) -> onIdle(group, drain, watcher));
         }
     }
@@ -203,7 +211,7 @@ public final class RouteFeed {
     }
 
     private void announceQuorum() {
-        if (watched) {
+        if (watcherCount > 0) {
             quorumMessage()
                     .thenAcceptAsync(
                             quorum -> List.copyOf(watchers.keySet()).forEach(watcher -> watcher.send(List.of(quorum))),
@@ -218,9 +226,9 @@ public final class RouteFeed {
                 .thenApply(confirmed -> RespReply.bulkStrings("quorum", confirmed ? "1" : "0"));
     }
 
-    private void scheduleDelivery() {
+    private void scheduleDelivery(int millis) {
         if (!changed.isEmpty() && deliveryScheduled.compareAndSet(false, true)) {
-            schedule(this::deliver, 0);
+            schedule(this::deliver, millis);
         }
     }
 
@@ -268,7 +276,7 @@ public final class RouteFeed {
                 end(name, drain);
             }
         });
-        scheduleDelivery();
+        scheduleDelivery(0);
     }
 
     private static int bitOf(String group) {

@@ -35,6 +35,7 @@ class RouteFeedTest {
     private final RouteFeed feed = new RouteFeed(thread, () -> quorum);
     private ClusterState state = ClusterState.empty();
     private long index;
+    private boolean leading = true;
 
     private final class Client implements RouteFeed.Watcher {
         private final BlockingQueue<String> messages = new LinkedBlockingQueue<>();
@@ -90,6 +91,25 @@ class RouteFeedTest {
         client.expect("unmanaged shop");
         quorum = new CompletableFuture<>();
         client.expect("quorum 0");
+    }
+
+    @Test
+    void followerPushesTheLatestRouteToManyClients() throws Exception {
+        leading = false;
+        for (int i = 0; i < 1_000; i++) {
+            Client unused = new Client("shop");
+        }
+        Client last = new Client("shop");
+        last.expect("unmanaged shop");
+
+        // On the listener's thread, so that no delivery comes between the two changes.
+        thread.submit(() -> {
+                    adopt("shop");
+                    return startSwitch(false, 0);
+                })
+                .get();
+
+        last.expect("route shop 2 sealing 10.0.0.1 3306 1");
     }
 
     @Test
@@ -174,6 +194,6 @@ class RouteFeedTest {
 
     private void apply(LogEntry entry, int graceMillis) {
         state = entry.applyTo(state, ++index);
-        feed.onApplied(state, graceMillis);
+        feed.onApplied(state, leading, graceMillis);
     }
 }
