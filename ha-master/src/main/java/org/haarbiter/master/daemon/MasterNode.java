@@ -360,6 +360,7 @@ public final class MasterNode implements AutoCloseable {
                 loop,
                 log,
                 Files.readString(settingsFile),
+                group -> settings().writeNames(group),
                 master -> membership.add("arbiter", "it has joined with a token", master));
         JoinServer server = new JoinServer(settings.self(), tls, ca, service, log, () -> roster);
         server.limits().restrictTo(descriptors.smallPortConnections());

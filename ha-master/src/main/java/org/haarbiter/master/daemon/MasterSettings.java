@@ -50,6 +50,7 @@ import org.haarbiter.master.core.state.QuorumTopology;
 import org.haarbiter.master.core.state.RebuildPolicy;
 import org.haarbiter.master.core.state.Survival;
 import org.haarbiter.master.dns.EmbeddedDnsSettings;
+import org.haarbiter.master.dns.GroupRecordPlanner;
 import org.haarbiter.master.hooks.HookSettings;
 import org.haarbiter.master.raft.JraftNode;
 import org.haarbiter.master.report.ReportSettings;
@@ -206,6 +207,15 @@ public record MasterSettings(
             return new DnsView.Provider(
                     embedded() == null ? DnsView.Provider.Kind.ZONE_FILE : DnsView.Provider.Kind.EMBEDDED, "");
         }
+    }
+
+    /** The fully qualified name of a group's primary, without the final dot; empty if the arbiter manages no DNS records. */
+    List<String> writeNames(String group) {
+        if (dns == null) {
+            return List.of();
+        }
+        String name = new GroupRecordPlanner(dns.writeName(), dns.readName(), dns.ttlSeconds()).writeNameOf(group);
+        return List.of((name + "." + dns.provider().zone()).replaceFirst("\\.$", ""));
     }
 
     /** The sites for each client region, nearest first; empty if all clients get the same answers. */

@@ -208,7 +208,8 @@ public record GroupRecordPlanner(String writeName, String readName, int ttlSecon
         return readName.replace(GROUP_PLACEHOLDER, group);
     }
 
-    private String writeNameOf(String group) {
+    /** The name of a group's primary, relative to the zone. */
+    public String writeNameOf(String group) {
         return writeName.replace(GROUP_PLACEHOLDER, group);
     }
 }

@@ -80,12 +80,14 @@ public final class EnrollmentService {
     private final MasterLoop loop;
     private final ReplicatedLog log;
     private final String settings;
+    private final Function<String, List<String>> writeNames;
     private final Function<HostPort, CompletableFuture<CommandResult>> addVoter;
 
     /**
      * Creates the service.
      *
      * @param settings the text of this master's settings file
+     * @param writeNames the host names by which clients reach a group's primary
      * @param addVoter adds the master with this Raft address to the quorum
      */
     public EnrollmentService(
@@ -94,12 +96,14 @@ public final class EnrollmentService {
             MasterLoop loop,
             ReplicatedLog log,
             String settings,
+            Function<String, List<String>> writeNames,
             Function<HostPort, CompletableFuture<CommandResult>> addVoter) {
         this.ca = ca;
         this.tls = tls;
         this.loop = loop;
         this.log = log;
         this.settings = settings;
+        this.writeNames = writeNames;
         this.addVoter = addVoter;
     }
 
@@ -344,7 +348,7 @@ public final class EnrollmentService {
         return issued(chain);
     }
 
-    /** The server gets the hosts of its agent's certificate, and is revoked with that certificate. */
+    /** The server gets the hosts of its agent's certificate and the name that clients verify, and is revoked with that certificate. */
     JoinResponse.Builder certifyDatabase(String group, String member, X509Certificate agent, JoinRequest request)
             throws JoinRejectedException, IOException, GeneralSecurityException {
         // A clone verifies only the CA, so any certificate from it could pose as a donor.
@@ -372,7 +376,8 @@ public final class EnrollmentService {
         PublicKey key = KeyFactory.getInstance("RSA")
                 .generatePublic(new X509EncodedKeySpec(request.getPublicKey().toByteArray()));
         CertificateNames names = CertificateNames.of(agent);
-        List<String> hosts = Stream.concat(names.addresses().stream(), names.names().stream())
+        List<String> hosts = Stream.of(names.addresses(), names.names(), writeNames.apply(group))
+                .flatMap(List::stream)
                 .filter(Enrollments.HOST.asMatchPredicate())
                 .toList();
         return response.setChain(Pem.encode(List.of(databaseCa.issue(KeyIds.of(agent.getPublicKey()), hosts, key))));

@@ -86,7 +86,7 @@ class JoinPortIT {
 
     @BeforeAll
     static void start(@TempDir Path home) throws Exception {
-        shared = InitializedMaster.start(home, 1, "init");
+        shared = InitializedMaster.start(home, 1, "init --dns-zone db.example");
     }
 
     @AfterAll
@@ -375,6 +375,7 @@ class JoinPortIT {
 
         CaCertificates.trustManager(files("b").databaseCa()).checkServerTrusted(chain, "ECDHE_RSA");
         assertThat(CertificateNames.of(server).addresses()).containsExactly(host);
+        assertThat(CertificateNames.of(server).names()).contains(group + "-rw.db.example");
         assertThatThrownBy(() ->
                         CaCertificates.trustManager(files("b").databaseCa()).checkClientTrusted(chain, "RSA"))
                 .hasMessageContaining("client authentication");
