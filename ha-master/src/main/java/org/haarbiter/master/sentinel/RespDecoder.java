@@ -47,6 +47,11 @@ final class RespDecoder extends ByteToMessageDecoder {
 
     @Override
     protected void decode(ChannelHandlerContext context, ByteBuf in, List<Object> out) {
+        if (!context.channel().isOpen() && in.readableBytes() > MAX_COMMAND_BYTES) {
+            // The rest of a flood.
+            in.skipBytes(in.readableBytes());
+            return;
+        }
         int start = in.readerIndex();
         List<String> args = readCommand(in);
         if ((args == null ? in.writerIndex() : in.readerIndex()) - start > MAX_COMMAND_BYTES) {
@@ -57,9 +62,8 @@ final class RespDecoder extends ByteToMessageDecoder {
             return;
         }
         cancelDeadline();
-        if (!args.isEmpty()) {
-            out.add(List.copyOf(args));
-        }
+        // Also an empty line, which counts for the rate limit.
+        out.add(List.copyOf(args));
     }
 
     /** Reads the arguments of one command; null while the command is incomplete. */

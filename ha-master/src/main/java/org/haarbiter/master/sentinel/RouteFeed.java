@@ -124,7 +124,9 @@ public final class RouteFeed {
                 if (group.phase() instanceof Phase.Draining) {
                     Drain drain = new Drain(group.epoch());
                     drains.put(group.name(), drain);
-                    schedule(() -> end(group.name(), drain), graceMillis);
+                    // Not on the listener's thread, which clients can keep busy.
+                    CompletableFuture.delayedExecutor(graceMillis, TimeUnit.MILLISECONDS, Runnable::run)
+                            .execute(() -> end(group.name(), drain));
                 }
                 changed.add(group.name());
             }
@@ -227,14 +229,10 @@ public final class RouteFeed {
     }
 
     private void scheduleDelivery(int millis) {
-        if (!changed.isEmpty() && deliveryScheduled.compareAndSet(false, true)) {
-            schedule(this::deliver, millis);
-        }
-    }
-
-    private void schedule(Runnable task, int millis) {
         try {
-            thread.schedule(task, millis, TimeUnit.MILLISECONDS);
+            if (!changed.isEmpty() && deliveryScheduled.compareAndSet(false, true)) {
+                thread.schedule(this::deliver, millis, TimeUnit.MILLISECONDS);
+            }
         } catch (RejectedExecutionException e) {
             LOG.debug("sentinel: routes are not published, because the listener is closed", e);
         }

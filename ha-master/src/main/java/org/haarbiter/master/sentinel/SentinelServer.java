@@ -245,6 +245,8 @@ public final class SentinelServer implements AutoCloseable {
         private final SentinelCommandHandler handler;
         private final ArrayDeque<List<String>> pending = new ArrayDeque<>();
         private boolean busy;
+        private boolean throttled;
+        private boolean rejected;
         private long lastCommandNanos;
         private @Nullable ScheduledFuture<?> writeTimeout;
 
@@ -285,21 +287,16 @@ public final class SentinelServer implements AutoCloseable {
         @Override
         protected void channelRead0(ChannelHandlerContext context, List<String> request) {
             lastCommandNanos = System.nanoTime();
-            if (!rateLimiter.tryAcquire(host, lastCommandNanos)
-                    && context.channel().config().isAutoRead()) {
+            if (rejected) {
+                return;
+            }
+            if (!rateLimiter.tryAcquire(host, lastCommandNanos) && !throttled) {
                 limits.recordRejection(
                         ConnectionLimits.Reason.RATE,
                         host,
                         "more than " + COMMANDS_PER_SECOND + " commands per second; the client is throttled",
                         System.nanoTime());
-                context.channel().config().setAutoRead(false);
-                context.executor()
-                        .schedule(
-                                () -> context.channel()
-                                        .config()
-                                        .setAutoRead(context.channel().isWritable()),
-                                THROTTLE_MILLIS,
-                                TimeUnit.MILLISECONDS);
+                throttle(context);
             }
             if (pending.size() >= MAX_PIPELINED) {
                 reject("more than " + MAX_PIPELINED + " pipelined commands are pending");
@@ -309,10 +306,28 @@ public final class SentinelServer implements AutoCloseable {
             processPending(context);
         }
 
+        /** Also holds back the commands that were already read: one read can have 30,000, and answering them would delay the routes. */
+        private void throttle(ChannelHandlerContext context) {
+            throttled = true;
+            channel.config().setAutoRead(false);
+            context.executor()
+                    .schedule(
+                            () -> {
+                                throttled = false;
+                                channel.config().setAutoRead(channel.isWritable());
+                                processPending(context);
+                            },
+                            THROTTLE_MILLIS,
+                            TimeUnit.MILLISECONDS);
+        }
+
         /** Processes pending requests sequentially, because a client matches replies to requests by order. */
         private void processPending(ChannelHandlerContext context) {
-            while (!busy && !pending.isEmpty()) {
+            while (!busy && !throttled && !rejected && !pending.isEmpty()) {
                 List<String> request = pending.remove();
+                if (request.isEmpty()) {
+                    continue;
+                }
                 if (handler.isAuthenticated() && RouteFeed.isCommand(request)) {
                     watch(context, request);
                     continue;
@@ -421,6 +436,7 @@ public final class SentinelServer implements AutoCloseable {
         }
 
         private void reject(String message) {
+            rejected = true;
             write(List.of(RespReply.error("Protocol error: " + message))).addListener(ChannelFutureListener.CLOSE);
         }
 

@@ -137,6 +137,17 @@ class RouteFeedTest {
     }
 
     @Test
+    void drainEndsWhileTheListenerIsBusy() throws Exception {
+        adopt("shop");
+        Client unused = new Client("shop");
+        CompletableFuture<Void> flood = new CompletableFuture<>();
+        thread.execute(flood::join);
+
+        assertThat(startSwitch(true, 10)).succeedsWithin(TIMEOUT_SECONDS, TimeUnit.SECONDS);
+        flood.complete(null);
+    }
+
+    @Test
     void drainWithoutClientsDoesNotWait() {
         adopt("shop");
         assertThat(startSwitch(true, ENDLESS_MILLIS)).isDone();

@@ -1,6 +1,7 @@
 package org.haarbiter.master.sentinel;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -103,6 +104,18 @@ class SentinelServerTest {
             assertThat(client.readLine()).isEqualTo("*0");
             assertThat(client.readLine()).isEqualTo("$5");
             assertThat(client.readLine()).isEqualTo("again");
+        }
+    }
+
+    @Test
+    void floodEndsItsConnection() throws Exception {
+        try (Client client = new Client()) {
+            // The reset may arrive before the error.
+            assertThatThrownBy(() -> {
+                        client.send("\n".repeat(60_000) + "PING\r\n");
+                        throw new IOException(client.readLine());
+                    })
+                    .hasMessageMatching(".*(pipelined commands|reset|Broken pipe).*");
         }
     }
 
