@@ -679,7 +679,7 @@ public final class WriteWorkload implements AutoCloseable {
 
     private void await(String description, Duration timeout, BooleanSupplier condition) {
         if (!Polling.becomesTrue(timeout, Duration.ofNanos(POLL_NANOS), condition::getAsBoolean)) {
-            throw new IllegalStateException("no " + description + " within " + timeout.toMillis() + " ms; "
+            throw new IllegalStateException("waited " + timeout.toMillis() + " ms in vain for " + description + "; "
                     + acks.size() + " acknowledged, the last by " + lastServer + "; failures: " + failures());
         }
     }
