@@ -8,6 +8,7 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Condition;
@@ -134,7 +135,14 @@ final class GroupRouter {
     boolean awaitsFirstRoute() {
         return locked(() -> !answered
                 && System.nanoTime() - createdNanos < FIRST_ROUTE_NANOS
-                && !links.stream().allMatch(MasterLink::hasFailed));
+                && !links.stream().allMatch(link -> link.failure() != null));
+    }
+
+    /** A sentence for the operator if {@link #current} is null. */
+    String explainMissingRoute() {
+        return links.stream().anyMatch(MasterLink::isConfirmed)
+                ? "The masters manage no SQL group of this name."
+                : Objects.requireNonNullElse(links.get(0).failure(), "No master has confirmed a quorum.");
     }
 
     /** The primary of the newest route, unless it is known to be replaced. */

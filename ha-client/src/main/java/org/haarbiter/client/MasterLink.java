@@ -49,7 +49,12 @@ final class MasterLink implements Runnable {
     private @Nullable Socket ready;
 
     private volatile long confirmedUntilNanos = System.nanoTime();
-    private volatile boolean failed;
+
+    /** Why the last attempt to reach the master has failed; null if it has not. */
+    private volatile @Nullable String failure;
+
+    /** True once the address has proved to be a master's Sentinel port. */
+    private boolean recognized;
 
     MasterLink(Endpoint master, ClientSettings settings, MasterWatcher watcher) {
         this.master = master;
@@ -66,9 +71,9 @@ final class MasterLink implements Runnable {
         confirmedUntilNanos = System.nanoTime() + CONFIRMATION_NANOS;
     }
 
-    /** True if the last attempt to reach the master has failed. */
-    boolean hasFailed() {
-        return failed;
+    @Nullable
+    String failure() {
+        return failure;
     }
 
     @Override
@@ -80,8 +85,10 @@ final class MasterLink implements Runnable {
                 socket.connect(master.resolve(), TIMEOUT_MILLIS);
                 listen(settings.caFile == null ? socket : secure(socket, settings.caFile));
             } catch (IOException | GeneralSecurityException | IllegalArgumentException e) {
-                LOG.log(failed ? Level.DEBUG : Level.WARNING, "Cannot watch the master " + master + ": " + e);
-                failed = true;
+                String text = "Cannot watch the master " + master + ": " + e.getMessage()
+                        + (recognized ? "." : ". Check that this is its sentinel address, and haCaFile.");
+                LOG.log(failure != null ? Level.DEBUG : Level.WARNING, text);
+                failure = text;
             }
             synchronized (this) {
                 ready = null;
@@ -127,7 +134,8 @@ final class MasterLink implements Runnable {
         while (watcher.isNeeded()) {
             List<String> message = read(input);
             if (message.size() >= 2 && message.get(0).equals("quorum")) {
-                failed = false;
+                failure = null;
+                recognized = true;
                 // A switchover waits only for the processes that are alive.
                 send(List.of("PING"));
                 if (message.get(1).equals("1")) {
@@ -202,8 +210,7 @@ final class MasterLink implements Runnable {
         ByteArrayOutputStream line = new ByteArrayOutputStream();
         for (int next = input.read(); next != '\n'; next = input.read()) {
             if (next < 0) {
-                throw new EOFException(
-                        "it has closed the connection, as it also does if it uses TLS and haCaFile is not set");
+                throw new EOFException("it has closed the connection");
             }
             if (line.size() == MAX_LINE_BYTES) {
                 throw new IOException("its response has a line of more than " + MAX_LINE_BYTES + " bytes");

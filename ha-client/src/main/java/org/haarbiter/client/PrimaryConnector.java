@@ -142,7 +142,7 @@ final class PrimaryConnector {
             }
             throw new SQLTransientConnectionException(
                     "No master reports the primary of group " + settings.group + ", and the host " + settings.name.host
-                            + " is unknown.",
+                            + " is unknown. " + router.explainMissingRoute(),
                     "08001",
                     unknown);
         }
