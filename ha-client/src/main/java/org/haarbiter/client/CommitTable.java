@@ -51,17 +51,22 @@ final class CommitTable {
     void verify(ServerConnection server) throws SQLException {
         try {
             server.queryValue("SELECT id, seq, checks, used FROM " + table + " LIMIT 0");
-            endTransaction(server);
+            if (!server.jdbc().getAutoCommit()) {
+                server.jdbc().commit();
+            }
         } catch (SQLException e) {
-            throw new SQLException(
-                    "Cannot use haCommitTable " + table + ": " + e.getMessage(), e.getSQLState(), e.getErrorCode(), e);
+            throw describe(e);
         }
     }
 
-    private static void endTransaction(ServerConnection server) throws SQLException {
-        if (!server.jdbc().getAutoCommit()) {
-            server.jdbc().commit();
-        }
+    /** True for a missing table, column or privilege. */
+    static boolean isUnusable(SQLException error) {
+        return error.getSQLState() != null && error.getSQLState().startsWith("42");
+    }
+
+    SQLException describe(SQLException error) {
+        String message = "Cannot use haCommitTable " + table + ": " + error.getMessage();
+        return new SQLException(message, error.getSQLState(), error.getErrorCode(), error);
     }
 
     /** Writes the next number in the open transaction. Returns false if that cannot write to the table. */
@@ -79,23 +84,33 @@ final class CommitTable {
     }
 
     /** Records that a marked transaction has committed. The first one has added a row, so it removes those of connections that are gone. */
-    void onCommitted(ServerConnection server, boolean movable) {
-        // A failure closes the connection, which only a session that can move survives.
-        boolean added = !hasRow && movable;
+    void onCommitted(ServerConnection server) {
+        boolean added = !hasRow;
         hasRow = true;
         try {
             for (int i = 0; added && i < REMOVALS_PER_CONNECTION; i++) {
-                // By key, because deleting a range would lock the gaps that transactions write to.
-                String expired = server.queryValue("SELECT HEX(id) FROM " + table + " WHERE " + EXPIRED + " LIMIT 1");
-                if (!expired.isEmpty()) {
-                    server.execute("DELETE FROM " + table + " WHERE id = x'" + expired + "' AND " + EXPIRED);
-                }
-                endTransaction(server);
+                removeExpiredRow(server);
             }
         } catch (SQLException e) {
-            // It may have an open transaction that the application knows nothing of.
-            server.abandon();
             LOG.log(Level.WARNING, "Cannot remove the expired rows of " + table + ": " + e.getMessage());
+        }
+    }
+
+    private void removeExpiredRow(ServerConnection server) throws SQLException {
+        try {
+            // By key, because deleting a range would lock the gaps that transactions write to.
+            String expired = server.queryValue("SELECT HEX(id) FROM " + table + " WHERE " + EXPIRED + " LIMIT 1");
+            if (!expired.isEmpty()) {
+                server.execute("DELETE FROM " + table + " WHERE id = x'" + expired + "' AND " + EXPIRED);
+            }
+        } finally {
+            try {
+                server.execute("COMMIT");
+            } catch (SQLException e) {
+                // It may have an open transaction that the application knows nothing of.
+                server.abandon();
+                LOG.log(Level.DEBUG, "Cannot end the removal from " + table, e);
+            }
         }
     }
 

@@ -202,12 +202,12 @@ final class RoutedConnection extends JdbcProxy {
                 boolean mayRepeat = session.isMovable() && !continues && attempt < MAX_ATTEMPTS;
                 try {
                     Object result = call.on(server);
-                    onExecuted(sql, effects);
+                    onSent(sql, effects, true);
                     return result;
                 } catch (SQLException e) {
                     boolean lost = server.closeIfLost(e);
                     if (!mayRepeat || !hadNoEffect(kind, effects, e, lost, server)) {
-                        session.apply(effects, false);
+                        onSent(sql, effects, false);
                         if (!lost) {
                             session.onServerError();
                         }
@@ -215,7 +215,7 @@ final class RoutedConnection extends JdbcProxy {
                     }
                     server = beginAgain(e, deadline);
                 } catch (RuntimeException e) {
-                    session.apply(effects, false);
+                    onSent(sql, effects, false);
                     throw e;
                 }
             }
@@ -224,13 +224,13 @@ final class RoutedConnection extends JdbcProxy {
         }
     }
 
-    private void onExecuted(@Nullable String sql, List<SqlEffect> effects) {
-        session.apply(effects, true);
+    private void onSent(@Nullable String sql, List<SqlEffect> effects, boolean succeeded) {
+        session.apply(effects, succeeded);
         if (effects.stream().anyMatch(effect -> effect.kind == Kind.SETTING)) {
-            if (sql != null && effects.size() == 1) {
-                session.remember(sql, server -> server.execute(sql));
-            } else {
+            if (sql == null || effects.size() > 1) {
                 session.pin();
+            } else if (succeeded) {
+                session.remember(effects.get(0).changesDatabase ? "USE" : sql, server -> server.execute(sql));
             }
         }
     }
@@ -277,7 +277,7 @@ final class RoutedConnection extends JdbcProxy {
             sent = true;
             Object result = call.on(server);
             if (commits != null && marked) {
-                commits.onCommitted(server, !session.isPinned());
+                commits.onCommitted(server);
             }
             session.endTransaction();
             return result;
@@ -294,6 +294,10 @@ final class RoutedConnection extends JdbcProxy {
             connector.discard();
             session.endTransaction();
             endIfIdle();
+            if (!sent && CommitTable.isUnusable(e)) {
+                // Repeating the transaction would fail again.
+                throw commits.describe(e);
+            }
             requireCommitted(!sent ? Outcome.NOT_COMMITTED : marked ? commits.resolve(e) : Outcome.UNKNOWN, atomic, e);
             return null;
         } finally {
@@ -323,7 +327,10 @@ final class RoutedConnection extends JdbcProxy {
             session.endTransaction();
             return result;
         } catch (SQLException e) {
-            if (isClosed() || (server != null && !server.closeIfLost(e)) || session.isPinned()) {
+            if (isClosed() || (server != null && !server.closeIfLost(e))) {
+                throw e;
+            } else if (session.isPinned() || !session.isAtomic()) {
+                session.pin();
                 throw e;
             }
             // The server rolls back the transaction of a lost connection.

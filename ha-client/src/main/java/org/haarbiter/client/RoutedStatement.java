@@ -29,6 +29,10 @@ final class RoutedStatement extends JdbcProxy {
     private volatile @Nullable Statement statement;
     private @Nullable ServerConnection server;
     private volatile boolean closed;
+    private volatile boolean cancelled;
+
+    /** Where the results are, even if the statement has moved since. */
+    private @Nullable Statement executed;
 
     RoutedStatement(RoutedConnection connection, Object connectionProxy, Method creator, Object[] arguments) {
         this.connection = connection;
@@ -108,8 +112,19 @@ final class RoutedStatement extends JdbcProxy {
             case "unwrap":
                 connection.session().stopTracking();
                 return RecordedCall.invoke(current, method, arguments);
+            case "cancel":
+                cancelled = true;
+                return isStale() ? null : RecordedCall.invoke(current, method, arguments);
+            case "getMetaData":
+            case "getParameterMetaData":
+                return configure(method, arguments);
+            case "getResultSet":
+            case "getMoreResults":
+            case "getUpdateCount":
+            case "getLargeUpdateCount":
+            case "getGeneratedKeys":
+                return RecordedCall.invoke(executed == null ? current : executed, method, arguments);
             default:
-                // The results of the last execution are where it ran.
                 return RecordedCall.invoke(current, method, arguments);
         }
     }
@@ -158,9 +173,15 @@ final class RoutedStatement extends JdbcProxy {
         String sql = batched ? null : arguments.length > 0 ? (String) arguments[0] : preparedSql;
         List<SqlEffect> effects =
                 batched ? batchEffects : arguments.length > 0 ? SqlEffect.of(String.valueOf(sql)) : preparedEffects;
+        cancelled = false;
         try {
-            Object result =
-                    connection.execute(sql, effects, target -> RecordedCall.invoke(on(target), method, arguments));
+            Object result = connection.execute(sql, effects, target -> {
+                if (cancelled) {
+                    throw new SQLException("The statement was cancelled before it was executed.", "70100");
+                }
+                executed = on(target);
+                return RecordedCall.invoke(executed, method, arguments);
+            });
             // Null is the result of a COMMIT whose response was lost.
             return result != null ? result : emptyResult(method.getReturnType());
         } finally {

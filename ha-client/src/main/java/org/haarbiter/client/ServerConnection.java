@@ -121,7 +121,9 @@ final class ServerConnection {
 
     /** Closes the connection if this error means that it is lost. Returns whether it is closed. */
     boolean closeIfLost(SQLException error) {
-        if (isConnectionError(error)) {
+        // A driver reports 08003 for a connection that is already closed, and Connector/J also for a rollback in
+        // auto-commit mode.
+        if (isConnectionError(error) && !"08003".equals(error.getSQLState())) {
             abandon();
         }
         return isClosed();

@@ -128,13 +128,16 @@ final class SessionState {
         if (effects.isEmpty()) {
             return;
         }
-        // A later statement of the same text refers to the one before it.
-        SqlEffect first = effects.get(0);
-        if (insertIdLost && first.readsInsertId) {
+        // A later statement of the same text refers to those before it.
+        boolean readsInsertId = false;
+        for (int i = 0; i < effects.size() && (i == 0 || !effects.get(i - 1).insertsRows); i++) {
+            readsInsertId |= effects.get(i).readsInsertId;
+        }
+        if (insertIdLost && readsInsertId) {
             insertIdLost = server.queryValue("SELECT LAST_INSERT_ID()").equals("0");
         }
-        if ((insertIdLost && first.readsInsertId)
-                || (previousLost && first.readsPrevious)
+        if ((insertIdLost && readsInsertId)
+                || (previousLost && effects.get(0).readsPrevious)
                 || (moved && effects.stream().anyMatch(effect -> effect.readsSequence))) {
             throw RoutedConnection.closedError(
                     "The statement was not executed: it needs the result of one that ran on the previous primary.");
@@ -159,14 +162,17 @@ final class SessionState {
             }
             if (kind == Kind.BEGIN || kind == Kind.COMMIT || kind == Kind.ROLLBACK) {
                 if (succeeded) {
+                    // BEGIN commits implicitly, and the application may still take both parts for one transaction.
+                    boolean splits = kind == Kind.BEGIN && (written || partlyCommitted);
                     endTransaction();
+                    partlyCommitted = splits;
                 } else {
                     partlyCommitted |= inTransaction && kind != Kind.ROLLBACK;
                 }
                 inTransaction |= kind == Kind.BEGIN;
             } else if (kind != Kind.NEUTRAL && kind != Kind.SETTING) {
                 beginImplicitly();
-                mayHaveInsertId |= kind == Kind.WRITE;
+                mayHaveInsertId |= effect.setsInsertId;
                 written |= inTransaction && (kind == Kind.WRITE || kind == Kind.OTHER);
                 partlyCommitted |= inTransaction && kind == Kind.DDL;
             }

@@ -38,7 +38,12 @@ final class SqlEffect {
     /** Settings that affect more than the session, change how transactions end, or apply to one statement. */
     private static final Pattern SPECIAL_SETTING =
             Pattern.compile("\\b(GLOBAL|PERSIST|PERSIST_ONLY|PASSWORD|DEFAULT ROLE|STATEMENT"
-                    + "|AUTOCOMMIT|COMPLETION_TYPE|GTID_\\w+|\\w*INSERT_ID|IDENTITY)\\b");
+                    + "|AUTOCOMMIT|COMPLETION_TYPE|GTID_\\w+|\\w*INSERT_ID|IDENTITY)\\b"
+                    // A quoted name may be any of them.
+                    + "|' ?:?=");
+
+    /** A value that another session may compute differently. */
+    private static final Pattern COMPUTED_VALUE = Pattern.compile("[(?]|=[^,]*@@");
 
     private static final Set<String> QUERIES = Set.of("SELECT", "TABLE", "VALUES", "DO");
     private static final Set<String> WRITES = Set.of("INSERT", "UPDATE", "DELETE", "REPLACE", "LOAD", "WITH");
@@ -51,6 +56,8 @@ final class SqlEffect {
     final boolean pins;
 
     final boolean changesDatabase;
+    final boolean insertsRows;
+    final boolean setsInsertId;
     final boolean readsInsertId;
     final boolean readsSequence;
 
@@ -63,9 +70,11 @@ final class SqlEffect {
                 || (code.indexOf('@') >= 0 && USER_VARIABLE.matcher(code).find())
                 || code.contains("GET_LOCK")
                 || (kind == Kind.DDL && code.contains("TEMPORARY"))
-                || (kind == Kind.SETTING && (code.contains("(") || code.contains("?")));
+                || (kind == Kind.SETTING && COMPUTED_VALUE.matcher(code).find());
         readsInsertId = (code.contains("LAST_INSERT_ID") || code.contains("IDENTITY"))
                 && INSERT_ID.matcher(code).find();
+        insertsRows = code.startsWith("INSERT") || code.startsWith("REPLACE");
+        setsInsertId = kind == Kind.WRITE || (code.contains("LAST_INSERT_ID") && !readsInsertId);
         changesDatabase = kind == Kind.SETTING && code.startsWith("USE");
         readsSequence = code.contains("LASTVAL(") || code.contains("PREVIOUS VALUE FOR");
         readsPrevious = code.contains("FOUND_ROWS(") || code.contains("ROW_COUNT(") || code.startsWith("SHOW WARNINGS");

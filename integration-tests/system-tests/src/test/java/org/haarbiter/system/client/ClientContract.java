@@ -21,6 +21,7 @@ import java.sql.SQLException;
 import java.sql.Statement;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.FutureTask;
 import javax.net.ServerSocketFactory;
@@ -286,8 +287,8 @@ abstract class ClientContract {
             assertThat(isStored(insert(connection))).isTrue();
         }
         assertThatThrownBy(() -> connect(url(driver).replace(NAME, "other-rw.ha.invalid")))
-                .hasMessage(
-                        "No master reports the primary of group other, and the host other-rw.ha.invalid is unknown.");
+                .hasMessageStartingWith(
+                        "No master reports the primary of group other, and the host other-rw.ha.invalid is unknown. ");
         FakeMaster master = fakeMaster(primary.address(), true);
         try (Connection before = connect(url(driver, master))) {
             master.close();
@@ -339,11 +340,94 @@ abstract class ClientContract {
         }
     }
 
+    @ParameterizedTest
+    @ValueSource(strings = {"mysql", "mariadb"})
+    void transactionThatMayHaveCommittedIsNeverReportedAsUndone(String driver) throws Exception {
+        try (FakeMaster master = fakeMaster(primary.address(), true);
+                Connection split = connect(url(driver, master) + BankApplication.COMMIT_TABLE_OPTION);
+                Connection quoted = connect(url(driver, master) + BankApplication.COMMIT_TABLE_OPTION);
+                Connection defined = connect(url(driver, master))) {
+            Map<Connection, String> commits = Map.of(
+                    split, "START TRANSACTION", quoted, "SET `autocommit` = 1", defined, "DROP TABLE IF EXISTS none");
+            for (Connection connection : List.of(split, quoted, defined)) {
+                connection.setAutoCommit(false);
+                long id = insert(connection);
+                execute(connection, commits.getOrDefault(connection, ""));
+                insert(connection);
+                assertThat(isStored(id)).isTrue();
+            }
+
+            seal(master);
+            master.announce(6, "steady", primary.address(), true);
+
+            assertFails("08007", split::commit);
+            assertFails("08007", quoted::commit);
+            assertFails("08003", defined::rollback);
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"mysql", "mariadb"})
+    void moveLosesNothingSilently(String driver) throws Exception {
+        try (FakeMaster master = fakeMaster(primary.address(), true);
+                Connection keyed = connect(url(driver, master));
+                Connection halfSet = connect(url(driver, master));
+                Connection waiting = connect(url(driver, master) + "&haWaitMillis=600000");
+                PreparedStatement insert =
+                        keyed.prepareStatement("INSERT INTO numbered () VALUES ()", Statement.RETURN_GENERATED_KEYS);
+                Statement batch = halfSet.createStatement();
+                Statement cancelled = waiting.createStatement()) {
+            insert.executeUpdate();
+            batch.addBatch("SET time_zone = '+03:00'");
+            batch.addBatch("DELETE FROM no_such_table");
+            assertThatThrownBy(batch::executeBatch).isInstanceOf(SQLException.class);
+
+            seal(master);
+            long id = ++nextId;
+            FutureTask<Boolean> write =
+                    new FutureTask<>(() -> cancelled.execute("INSERT INTO writes (id) VALUES (" + id + ")"));
+            Thread writer = DaemonThreads.create("application", write);
+            writer.start();
+            Polling.await("the write waits", TIMEOUT).until(() -> writer.getState() == Thread.State.TIMED_WAITING);
+            cancelled.cancel();
+            master.announce(6, "steady", primary.address(), true);
+
+            assertThat(write).failsWithin(TIMEOUT).withThrowableThat().withMessageContaining("cancelled");
+            assertThat(isStored(id)).isFalse();
+            insert.clearParameters();
+            assertThat(insert.getGeneratedKeys().next()).isTrue();
+            assertFails("08003", () -> query(halfSet, "SELECT @@time_zone"));
+            assertFails("08003", () -> query(keyed, "DO 1; SELECT LAST_INSERT_ID()"));
+        }
+    }
+
+    @Test
+    void driversOwnErrorKeepsTheSession() throws Exception {
+        try (Connection connection = connect(url("mysql"))) {
+            execute(connection, "SET @mine = 1");
+            assertThatThrownBy(connection::rollback).hasMessageContaining("autocommit");
+            assertThat(query(connection, "SELECT @mine")).isEqualTo("1");
+        }
+    }
+
+    @Test
+    void commitTableThatBecomesUnusableIsNoReasonToRepeat() throws Exception {
+        primary.executeAsRoot("SET sql_log_bin=1", "CREATE TABLE app.dropped LIKE app.ha_commits");
+        try (Connection connection = connect(url("mysql") + "&haCommitTable=app.dropped")) {
+            primary.executeAsRoot("SET sql_log_bin=1", "DROP TABLE app.dropped");
+            connection.setAutoCommit(false);
+            long id = insert(connection);
+            assertFails("42S02", connection::commit);
+            assertThat(isStored(id)).isFalse();
+        }
+    }
+
     @Test
     void commitTableStaysBounded() throws Exception {
         primary.executeAsRoot(
                 "SET sql_log_bin=1", "INSERT INTO app.ha_commits VALUES (x'01', 1, 0, NOW() - INTERVAL 2 DAY)");
         try (Connection connection = connect(url("mysql") + BankApplication.COMMIT_TABLE_OPTION)) {
+            execute(connection, "SET @pinned = 1");
             connection.setAutoCommit(false);
             insert(connection);
             connection.commit();
@@ -494,6 +578,15 @@ abstract class ClientContract {
         FakeMaster master = new FakeMaster(ServerSocketFactory.getDefault());
         master.announce(5, "steady", primary, lossless);
         return master;
+    }
+
+    /** Begins the failover to epoch 6, and waits until the client has closed its connections. */
+    private void seal(FakeMaster master) throws SQLException {
+        try (Connection pinned = connect(url("mariadb", master))) {
+            execute(pinned, "SET @pinned = 1");
+            master.announce(6, "sealing", primary.address(), true);
+            Polling.await("the connections are closed", TIMEOUT).until(pinned::isClosed);
+        }
     }
 
     private static BankApplication bank(String url) {
