@@ -290,14 +290,6 @@ public final class SentinelServer implements AutoCloseable {
             if (rejected) {
                 return;
             }
-            if (!rateLimiter.tryAcquire(host, lastCommandNanos) && !throttled) {
-                limits.recordRejection(
-                        ConnectionLimits.Reason.RATE,
-                        host,
-                        "more than " + COMMANDS_PER_SECOND + " commands per second; the client is throttled",
-                        System.nanoTime());
-                throttle(context);
-            }
             if (pending.size() >= MAX_PIPELINED) {
                 reject("more than " + MAX_PIPELINED + " pipelined commands are pending");
                 return;
@@ -308,6 +300,11 @@ public final class SentinelServer implements AutoCloseable {
 
         /** Also holds back the commands that were already read: one read can have 30,000, and answering them would delay the routes. */
         private void throttle(ChannelHandlerContext context) {
+            limits.recordRejection(
+                    ConnectionLimits.Reason.RATE,
+                    host,
+                    "more than " + COMMANDS_PER_SECOND + " commands per second; the client is throttled",
+                    System.nanoTime());
             throttled = true;
             channel.config().setAutoRead(false);
             context.executor()
@@ -325,6 +322,10 @@ public final class SentinelServer implements AutoCloseable {
         private void processPending(ChannelHandlerContext context) {
             while (!busy && !throttled && !rejected && !pending.isEmpty()) {
                 List<String> request = pending.remove();
+                if (!rateLimiter.tryAcquire(host, System.nanoTime())) {
+                    // This command still runs, so that others behind the same address cannot starve a client.
+                    throttle(context);
+                }
                 if (request.isEmpty()) {
                     continue;
                 }
@@ -437,7 +438,9 @@ public final class SentinelServer implements AutoCloseable {
 
         private void reject(String message) {
             rejected = true;
-            write(List.of(RespReply.error("Protocol error: " + message))).addListener(ChannelFutureListener.CLOSE);
+            write(List.of(RespReply.error("Protocol error: " + message)));
+            // Without waiting for a client that does not read.
+            channel.close();
         }
 
         @Override
