@@ -1,6 +1,5 @@
 package org.haarbiter.client;
 
-import java.io.File;
 import java.net.URLDecoder;
 import java.nio.charset.StandardCharsets;
 import java.sql.Driver;
@@ -83,8 +82,8 @@ final class ClientSettings {
         driverProperties.setProperty(
                 "socketFactory", "org.haarbiter.client." + (mysql ? "MysqlSocketFactory" : "MariadbSocketFactory"));
         name = Endpoint.parse("The URL's host", parts.group(2), 3306);
-        for (String master :
-                read("haMasters", "", ".+", "the masters' sentinel addresses").split(",", -1)) {
+        for (String master : read("haMasters", "", "(?s).+", "the masters' sentinel addresses")
+                .split(",", -1)) {
             masters.add(Endpoint.parse("Each address in haMasters", master.strip(), MASTER_PORT));
         }
         String label = name.host.split("\\.", 2)[0];
@@ -95,9 +94,6 @@ final class ClientSettings {
                 "the group's name, unless the URL's host begins with GROUP-rw");
         password = own.get("haPassword");
         caFile = own.get("haCaFile");
-        if (caFile != null && !new File(caFile).canRead()) {
-            throw invalid("haCaFile must be a readable file, got '" + caFile + "'.");
-        }
         waitMillis = Long.parseLong(read("haWaitMillis", DEFAULT_WAIT_MILLIS, "[1-9]\\d{2,5}", "100 to 999999"));
         // With its database, because a session may change its default one.
         commitTable = own.containsKey("haCommitTable")

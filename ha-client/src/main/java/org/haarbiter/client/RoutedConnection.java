@@ -294,7 +294,7 @@ final class RoutedConnection extends JdbcProxy {
             connector.discard();
             session.endTransaction();
             endIfIdle();
-            if (!sent && CommitTable.isUnusable(e)) {
+            if (!sent && atomic && CommitTable.isUnusable(e)) {
                 // Repeating the transaction would fail again.
                 throw commits.describe(e);
             }

@@ -130,7 +130,7 @@ final class SessionState {
         }
         // A later statement of the same text refers to those before it.
         boolean readsInsertId = false;
-        for (int i = 0; i < effects.size() && (i == 0 || !effects.get(i - 1).insertsRows); i++) {
+        for (int i = 0; i < effects.size() && (i == 0 || !effects.get(i - 1).replacesInsertId); i++) {
             readsInsertId |= effects.get(i).readsInsertId;
         }
         if (insertIdLost && readsInsertId) {
@@ -163,7 +163,7 @@ final class SessionState {
             if (kind == Kind.BEGIN || kind == Kind.COMMIT || kind == Kind.ROLLBACK) {
                 if (succeeded) {
                     // BEGIN commits implicitly, and the application may still take both parts for one transaction.
-                    boolean splits = kind == Kind.BEGIN && (written || partlyCommitted);
+                    boolean splits = kind == Kind.BEGIN && inTransaction;
                     endTransaction();
                     partlyCommitted = splits;
                 } else {
@@ -172,7 +172,7 @@ final class SessionState {
                 inTransaction |= kind == Kind.BEGIN;
             } else if (kind != Kind.NEUTRAL && kind != Kind.SETTING) {
                 beginImplicitly();
-                mayHaveInsertId |= effect.setsInsertId;
+                mayHaveInsertId |= kind == Kind.WRITE || effect.replacesInsertId;
                 written |= inTransaction && (kind == Kind.WRITE || kind == Kind.OTHER);
                 partlyCommitted |= inTransaction && kind == Kind.DDL;
             }

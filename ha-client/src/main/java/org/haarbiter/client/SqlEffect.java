@@ -56,8 +56,7 @@ final class SqlEffect {
     final boolean pins;
 
     final boolean changesDatabase;
-    final boolean insertsRows;
-    final boolean setsInsertId;
+    final boolean replacesInsertId;
     final boolean readsInsertId;
     final boolean readsSequence;
 
@@ -73,8 +72,9 @@ final class SqlEffect {
                 || (kind == Kind.SETTING && COMPUTED_VALUE.matcher(code).find());
         readsInsertId = (code.contains("LAST_INSERT_ID") || code.contains("IDENTITY"))
                 && INSERT_ID.matcher(code).find();
-        insertsRows = code.startsWith("INSERT") || code.startsWith("REPLACE");
-        setsInsertId = kind == Kind.WRITE || (code.contains("LAST_INSERT_ID") && !readsInsertId);
+        replacesInsertId = code.startsWith("INSERT")
+                || code.startsWith("REPLACE")
+                || (code.contains("LAST_INSERT_ID") && !readsInsertId);
         changesDatabase = kind == Kind.SETTING && code.startsWith("USE");
         readsSequence = code.contains("LASTVAL(") || code.contains("PREVIOUS VALUE FOR");
         readsPrevious = code.contains("FOUND_ROWS(") || code.contains("ROW_COUNT(") || code.startsWith("SHOW WARNINGS");

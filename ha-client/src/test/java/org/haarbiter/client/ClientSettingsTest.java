@@ -32,7 +32,6 @@ class ClientSettingsTest {
                 "mysql://a-rw/d?                               | addresses, got ''",
                 "mysql://a-rw/d?haMasters=m,                   | haMasters must be HOST or HOST:PORT, got ''",
                 "mysql://a-rw/d?haMasters=m&hacommittable=a.b  | hacommittable is unknown",
-                "mysql://a-rw/d?haMasters=m&haCaFile=/missing  | haCaFile must be a readable file",
                 "mysql://a-rw/d?haMasters=m:99999              | got 'm:99999'",
                 "mysql://a-rw,b-rw/d?haMasters=m               | have one host",
                 "postgresql://a-rw/d?haMasters=m               | The URL must be",
