@@ -17,6 +17,7 @@ import java.util.stream.Stream;
 import javax.net.ssl.SSLContext;
 import org.haarbiter.common.logging.Logging;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.BuildVersion;
 import org.haarbiter.common.settings.OwnerOnlyFile;
 import org.haarbiter.common.settings.SettingsException;
@@ -182,7 +183,7 @@ public final class MemberMain implements Runnable {
                     return EXIT_USAGE;
                 })
                 .setExecutionExceptionHandler((failure, commandLine, parsed) -> {
-                    Logging.printFatal("member: " + failure.getMessage()
+                    Logging.printFatal("member: " + ErrorText.of(failure)
                             + (failure instanceof NoSuchFileException ? " (there is no such file)" : ""));
                     if (failure instanceof SettingsException
                             || failure instanceof MigrationException
@@ -615,7 +616,7 @@ public final class MemberMain implements Runnable {
             try {
                 report = report.withSwitches(ArbiterSwitch.fetch(report.startMillis()));
             } catch (IOException e) {
-                System.err.println("member: the report lacks the arbiter's switches: " + e.getMessage()
+                System.err.println("member: the report lacks the arbiter's switches: " + ErrorText.of(e)
                         + " (install hactl and set HA_MASTERS, or give --audit-log)");
                 exitCode = EXIT_UNREACHABLE;
             }

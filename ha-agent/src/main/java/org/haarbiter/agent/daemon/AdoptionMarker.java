@@ -14,6 +14,7 @@ import java.util.function.Supplier;
 import org.haarbiter.agent.engine.disk.DurableFiles;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.time.Ticker;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -131,7 +132,7 @@ final class AdoptionMarker {
         } catch (IOException e) {
             Problem problem = Problem.warning(
                     ProblemCode.ADOPTION_NOT_RECORDED,
-                    "The agent cannot record the adoption in " + file + ": " + e
+                    "The agent cannot record the adoption in " + file + ": " + ErrorText.of(e)
                             + ". If it lost its state directory, it would not fence a partitioned primary.",
                     "Check server.data-directory, and list that directory under ReadWritePaths in the agent's unit.");
             if (!problem.equals(failure)) {

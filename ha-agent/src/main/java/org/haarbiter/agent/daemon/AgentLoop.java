@@ -42,6 +42,7 @@ import org.haarbiter.common.model.PeerLeaseResponse;
 import org.haarbiter.common.model.PeerList;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.TargetRole;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.time.Ticker;
 import org.jspecify.annotations.Nullable;
@@ -565,7 +566,7 @@ public final class AgentLoop implements AutoCloseable {
                     lastFailure = new Failure(step, String.valueOf(problem), ticker.nanos());
                 }
             } catch (RuntimeException e) {
-                problem = "internal error in the agent: " + describe(step) + ": " + e;
+                problem = "internal error in the agent: " + describe(step) + ": " + ErrorText.of(e);
                 LOG.error("step failed: {}", describe(step), e);
             }
             long endNanos = ticker.nanos();

@@ -9,6 +9,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import org.haarbiter.common.logging.Logging;
 import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonCommandLine;
 import org.haarbiter.common.os.DaemonCommandLine.Exit;
 import org.haarbiter.common.os.DaemonCommandLine.Invocation;
@@ -99,7 +100,7 @@ public final class AgentMain {
             Logging.printFatal(String.valueOf(e.getMessage()));
             return DaemonCommandLine.EXIT_USAGE;
         } catch (IOException e) {
-            Logging.printFatal("ha-agent cannot start: " + e.getMessage());
+            Logging.printFatal("ha-agent cannot start: " + ErrorText.of(e));
             return 1;
         }
     }

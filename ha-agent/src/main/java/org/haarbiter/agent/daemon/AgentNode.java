@@ -51,6 +51,7 @@ import org.haarbiter.common.model.TargetRole;
 import org.haarbiter.common.model.VirtualIpStatus;
 import org.haarbiter.common.model.WatchdogStatus;
 import org.haarbiter.common.model.position.ReplicationProtocol;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.ratelimit.ConnectionLimits;
 import org.haarbiter.common.settings.Timing;
@@ -466,7 +467,7 @@ public final class AgentNode implements AutoCloseable {
         }
         Problem problem = Problem.warning(
                 ProblemCode.STATE_DIRECTORY_NOT_WRITABLE,
-                "The agent cannot record the release: " + error.getMessage() + ".",
+                "The agent cannot record the release: " + ErrorText.of(error) + ".",
                 "Free space in the state directory, and check its permissions and those of the data directory.");
         if (!problem.equals(epochProblem)) {
             LOG.error("{}", problem);
@@ -484,7 +485,7 @@ public final class AgentNode implements AutoCloseable {
                 } catch (IOException e) {
                     problem = Problem.warning(
                             ProblemCode.STATE_DIRECTORY_NOT_WRITABLE,
-                            "The agent cannot persist epoch " + epoch + ": " + e + ".",
+                            "The agent cannot persist epoch " + epoch + ": " + ErrorText.of(e) + ".",
                             "Free space in the state directory, or fix its permissions.");
                 }
                 Problem failure = problem;
@@ -724,7 +725,7 @@ public final class AgentNode implements AutoCloseable {
                 // The loop has stopped, so the core no longer changes.
                 leaseHandover.write(leaseEnd - Ticker.SYSTEM.nanos(), core.handoverGraceNanos());
             } catch (IOException e) {
-                LOG.error("cannot hand over the lease to the next agent", e);
+                LOG.error("cannot hand over the lease to the next agent: {}", ErrorText.of(e));
                 success = false;
             }
         }

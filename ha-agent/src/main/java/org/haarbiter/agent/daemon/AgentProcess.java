@@ -16,6 +16,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.haarbiter.common.logging.LogSettings;
 import org.haarbiter.common.logging.Logging;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.Niceness;
 import org.haarbiter.common.settings.SettingsException;
 import org.slf4j.Logger;
@@ -118,7 +119,7 @@ final class AgentProcess {
             if (failure instanceof SettingsException error) {
                 throw error;
             }
-            throw new IOException(failure == null ? "see above" : failure.getMessage(), failure);
+            throw new IOException(failure == null ? "see above" : ErrorText.of(failure), failure);
         }
     }
 
@@ -265,7 +266,7 @@ final class AgentProcess {
             return Files.getLastModifiedTime(file) + Files.readString(file);
         } catch (IOException e) {
             // The settings reader reports the error.
-            return e.toString();
+            return ErrorText.of(e);
         }
     }
 

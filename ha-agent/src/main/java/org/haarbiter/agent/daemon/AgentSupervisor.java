@@ -7,6 +7,7 @@ import java.util.function.Consumer;
 import org.haarbiter.agent.core.HandedOverLease;
 import org.haarbiter.common.logging.Logging;
 import org.haarbiter.common.model.SwitchoverRequest;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.settings.SettingsException;
 import org.jspecify.annotations.Nullable;
@@ -282,7 +283,7 @@ final class AgentSupervisor {
                     return current;
                 }
             } catch (IOException | SettingsException e) {
-                LOG.error("the settings cannot be applied: {}", e.getMessage());
+                LOG.error("the settings cannot be applied: {}", ErrorText.of(e));
                 // A new instance, so that a listener that was closed for the attempt is opened again.
                 Version previous = new Version(current.settings, current.fingerprint);
                 retry(next, next.settings == current.settings ? null : previous);
@@ -369,8 +370,8 @@ final class AgentSupervisor {
                 links.close();
             }
             Exception last = failure;
-            if (last == null || !String.valueOf(last.getMessage()).equals(e.getMessage())) {
-                LOG.error("the agent cannot start: {}", e.getMessage());
+            if (last == null || !ErrorText.of(last).equals(ErrorText.of(e))) {
+                LOG.error("the agent cannot start: {}", ErrorText.of(e));
             }
             failure = e;
         }

@@ -15,6 +15,7 @@ import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonThreads;
 import org.jspecify.annotations.Nullable;
 
@@ -78,7 +79,7 @@ final class BeforeStopCheck implements AutoCloseable {
         } catch (IOException e) {
             return Problem.info(
                     ProblemCode.NO_SWITCHOVER_BEFORE_STOP,
-                    "The agent cannot check whether a stop of the server switches over first: " + e.getMessage() + ".",
+                    "The agent cannot check whether a stop of the server switches over first: " + ErrorText.of(e) + ".",
                     "");
         }
     }

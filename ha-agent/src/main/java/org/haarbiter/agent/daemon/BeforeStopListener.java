@@ -12,6 +12,7 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Supplier;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonThreads;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -46,8 +47,8 @@ final class BeforeStopListener implements AutoCloseable {
             return null;
         } catch (IOException e) {
             close();
-            LOG.warn("cannot listen on {}, so a stop of the server causes a failover: {}", socket, e.toString());
-            return "the agent cannot listen on " + socket + ": " + e.getMessage();
+            LOG.warn("cannot listen on {}, so a stop of the server causes a failover: {}", socket, ErrorText.of(e));
+            return "the agent cannot listen on " + socket + ": " + ErrorText.of(e);
         }
     }
 
@@ -58,7 +59,7 @@ final class BeforeStopListener implements AutoCloseable {
             } catch (ClosedChannelException e) {
                 return;
             } catch (IOException e) {
-                LOG.warn("cannot respond to 'ha-agent before-stop': {}", e.toString());
+                LOG.warn("cannot respond to 'ha-agent before-stop': {}", ErrorText.of(e));
                 LockSupport.parkNanos(RETRY_NANOS);
             }
         }
@@ -72,7 +73,7 @@ final class BeforeStopListener implements AutoCloseable {
                 channel.close();
             }
         } catch (IOException e) {
-            LOG.warn("cannot close the socket of 'ha-agent before-stop': {}", e.toString());
+            LOG.warn("cannot close the socket of 'ha-agent before-stop': {}", ErrorText.of(e));
         }
     }
 }

@@ -10,6 +10,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonCommandLine;
 
 /**
@@ -38,7 +39,7 @@ public final class BeforeStopMain {
             System.out.println(request(socket, RESPONSE_TIMEOUT));
         } catch (IOException e) {
             System.err.println("ha-agent before-stop: no switchover, because no agent responds at " + socket + ": "
-                    + e.getMessage());
+                    + ErrorText.of(e));
             System.exit(1);
         }
     }

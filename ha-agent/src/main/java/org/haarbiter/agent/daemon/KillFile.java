@@ -8,6 +8,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import org.haarbiter.agent.engine.disk.StateFile;
 import org.haarbiter.common.model.ServerKill;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonThreads;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -48,7 +49,10 @@ final class KillFile {
                 }
             } catch (IOException | NumberFormatException e) {
                 if (!unreadable) {
-                    LOG.warn("cannot read {}, so earlier kills of the server are not reported: {}", file, e.toString());
+                    LOG.warn(
+                            "cannot read {}, so earlier kills of the server are not reported: {}",
+                            file,
+                            ErrorText.of(e));
                 }
                 unreadable = true;
                 return;
@@ -116,7 +120,7 @@ final class KillFile {
                     unwritten.removeAll(written);
                 }
             } catch (IOException e) {
-                LOG.warn("cannot write {}, so the next agent will not report the kill: {}", file, e.toString());
+                LOG.warn("cannot write {}, so the next agent will not report the kill: {}", file, ErrorText.of(e));
             }
         }
     }

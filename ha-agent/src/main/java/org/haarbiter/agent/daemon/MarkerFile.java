@@ -6,6 +6,7 @@ import java.util.Map;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import org.haarbiter.agent.engine.disk.StateFile;
+import org.haarbiter.common.model.text.ErrorText;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -64,7 +65,7 @@ final class MarkerFile {
             // Synced, so that a record of data loss survives a host crash.
             file.write(Map.of("marker", marker));
         } catch (IOException e) {
-            LOG.warn("cannot write {}, so the next agent will find an outdated marker: {}", file, e.toString());
+            LOG.warn("cannot write {}, so the next agent will find an outdated marker: {}", file, ErrorText.of(e));
         }
     }
 }

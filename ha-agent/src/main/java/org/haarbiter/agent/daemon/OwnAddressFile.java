@@ -8,6 +8,7 @@ import java.util.Map;
 import java.util.stream.Collectors;
 import org.haarbiter.agent.engine.disk.StateFile;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.transport.AddressCache;
 import org.haarbiter.common.transport.HostNames;
 import org.slf4j.Logger;
@@ -38,7 +39,7 @@ final class OwnAddressFile {
             LOG.warn(
                     "cannot save the IP address of {}, so a fence after a crash will need the resolver: {}",
                     address,
-                    e.toString());
+                    ErrorText.of(e));
         }
     }
 
@@ -61,7 +62,7 @@ final class OwnAddressFile {
                 AddressCache.put(address.host(), addresses);
             }
         } catch (IOException e) {
-            LOG.info("ignoring {}: {}", file(settings), e.getMessage());
+            LOG.info("ignoring {}: {}", file(settings), ErrorText.of(e));
         }
     }
 

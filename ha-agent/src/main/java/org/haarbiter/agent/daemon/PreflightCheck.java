@@ -22,6 +22,7 @@ import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.Roster;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.Severity;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.settings.SettingsException;
 import org.haarbiter.common.tls.TlsConnectivityCheck;
 import org.haarbiter.common.tls.TlsContext;
@@ -215,7 +216,7 @@ final class PreflightCheck {
         } catch (IOException e) {
             problems.add(Problem.critical(
                     ProblemCode.STATE_DIRECTORY_NOT_WRITABLE,
-                    "The agent cannot examine " + directory + ": " + e + ".",
+                    "The agent cannot examine " + directory + ": " + ErrorText.of(e) + ".",
                     "Check the directory's permissions and its disk."));
         }
         return new Result("state-directory " + directory, problems);
@@ -235,7 +236,7 @@ final class PreflightCheck {
             if (!inUse) {
                 problems.add(Problem.critical(
                         ProblemCode.PORT_UNAVAILABLE,
-                        "The agent cannot listen on " + address + " (" + name + "): " + e.getMessage() + ".",
+                        "The agent cannot listen on " + address + " (" + name + "): " + ErrorText.of(e) + ".",
                         "Use an address of this host and a free port."));
             }
         }

@@ -34,6 +34,7 @@ import org.haarbiter.common.model.ServerChange;
 import org.haarbiter.common.model.ServerChange.Method;
 import org.haarbiter.common.model.ServerChange.Purpose;
 import org.haarbiter.common.model.TargetRole;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.time.Ticker;
 import org.jspecify.annotations.Nullable;
@@ -166,9 +167,9 @@ final class PreparationRunner implements AutoCloseable {
         } catch (EngineException e) {
             error = String.valueOf(e.getMessage());
         } catch (IOException e) {
-            error = "cannot update " + restartFile + ": " + e;
+            error = "cannot update " + restartFile + ": " + ErrorText.of(e);
         } catch (RuntimeException e) {
-            error = "internal error in the agent: " + e;
+            error = "internal error in the agent: " + ErrorText.of(e);
             LOG.error("{} failed", describe(task), e);
         }
         if (!error.isEmpty() && !error.equals(lastError)) {

@@ -16,6 +16,7 @@ import org.haarbiter.common.model.PasswordTask;
 import org.haarbiter.common.model.PasswordTask.Step;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.protocol.JoinRequest;
 import org.haarbiter.common.protocol.JoinResponse;
@@ -153,7 +154,7 @@ final class ReplicationPasswordKeeper implements AutoCloseable {
                     nextCheckNanos = ticker.nanos() + serverFailures.record(e.getMessage());
                 }
             } catch (IOException | RuntimeException e) {
-                nextCheckNanos = ticker.nanos() + serverFailures.record(e.toString());
+                nextCheckNanos = ticker.nanos() + serverFailures.record(ErrorText.of(e));
             }
         }
         if (ticker.nanos() - nextFetchNanos >= 0 && fetchDue.getAndSet(false)) {
@@ -162,8 +163,7 @@ final class ReplicationPasswordKeeper implements AutoCloseable {
                 fetchFailures.clear();
             } catch (JoinException | RuntimeException e) {
                 fetchDue.set(true);
-                nextFetchNanos = ticker.nanos()
-                        + fetchFailures.record(e instanceof JoinException ? e.getMessage() : e.toString());
+                nextFetchNanos = ticker.nanos() + fetchFailures.record(ErrorText.of(e));
             }
         }
     }

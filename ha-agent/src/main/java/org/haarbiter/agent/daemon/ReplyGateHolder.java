@@ -16,6 +16,7 @@ import org.haarbiter.agent.core.AgentCore.WriteStatus;
 import org.haarbiter.agent.process.ConnectionReset;
 import org.haarbiter.agent.process.ReplyGate;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.settings.Timing;
 import org.haarbiter.common.transport.AddressCache;
@@ -120,7 +121,7 @@ final class ReplyGateHolder {
             } catch (IOException e) {
                 // A gate that cannot be opened again would cut the clients off.
                 executor.execute(() -> {
-                    logFailure("cannot send a datagram to " + address + ": " + e);
+                    logFailure("cannot send a datagram to " + address + ": " + ErrorText.of(e));
                     remove(false);
                 });
             }
@@ -169,7 +170,7 @@ final class ReplyGateHolder {
                 }
             }
         } catch (IOException e) {
-            logFailure(String.valueOf(e.getMessage()));
+            logFailure(ErrorText.of(e));
             remove(false);
         }
     }
@@ -202,7 +203,7 @@ final class ReplyGateHolder {
         try {
             installed.close();
         } catch (IOException e) {
-            LOG.warn("closing the socket that keeps the nftables table open: {}", e.toString());
+            LOG.warn("closing the socket that keeps the nftables table open: {}", ErrorText.of(e));
         }
     }
 
@@ -223,7 +224,7 @@ final class ReplyGateHolder {
             InetSocketAddress local = resolve(address);
             return ReplyGate.exists(local) ? local : null;
         } catch (IOException e) {
-            LOG.warn("cannot look for an nftables table for {}: {}", address, e.toString());
+            LOG.warn("cannot look for an nftables table for {}: {}", address, ErrorText.of(e));
             return null;
         }
     }
@@ -238,7 +239,7 @@ final class ReplyGateHolder {
             ReplyGate.remove(local);
             return true;
         } catch (IOException e) {
-            LOG.warn("cannot remove the nftables table for {}: {}", address, e.toString());
+            LOG.warn("cannot remove the nftables table for {}: {}", address, ErrorText.of(e));
             return false;
         }
     }
@@ -276,7 +277,7 @@ final class ReplyGateHolder {
             }
             LOG.error("the nftables table for {} is left to the stop hook", address);
         } catch (ExecutionException e) {
-            LOG.error("cannot remove the nftables table for {}", address, e);
+            LOG.error("cannot remove the nftables table for {}: {}", address, ErrorText.of(e));
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

@@ -16,6 +16,7 @@ import java.util.function.Supplier;
 import org.haarbiter.agent.daemon.WatchdogConnection.Hello;
 import org.haarbiter.agent.process.HostLock;
 import org.haarbiter.agent.process.ServerProcess;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.settings.Timing;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -68,7 +69,7 @@ final class ServerWatchdog {
         } catch (IOException e) {
             listener.close();
             throw new IOException(
-                    "cannot listen at " + socket + ": " + e
+                    "cannot listen at " + socket + ": " + ErrorText.of(e)
                             + " (state-directory must be writable, have a path of at most 90 bytes, and have no other watchdog)",
                     e);
         }
@@ -152,7 +153,7 @@ final class ServerWatchdog {
             }
             return hung + " and was killed";
         } catch (IOException e) {
-            return hung + " and cannot be killed (" + e.getMessage() + ")";
+            return hung + " and cannot be killed (" + ErrorText.of(e) + ")";
         }
     }
 
@@ -166,7 +167,7 @@ final class ServerWatchdog {
                     return agent;
                 }
             } catch (IOException e) {
-                LOG.warn("ignoring a connection: {}", e.getMessage());
+                LOG.warn("ignoring a connection: {}", ErrorText.of(e));
             }
             connection.close();
         }

@@ -9,6 +9,7 @@ import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.ChildProcesses;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.systemd.SystemdNotifier;
@@ -159,7 +160,7 @@ final class ServiceManager {
         try {
             return hookProblem(show("MainPID,ExecStopPost", unit), pid, settings);
         } catch (IOException e) {
-            return "cannot query systemd for " + unit + ": " + e.getMessage();
+            return "cannot query systemd for " + unit + ": " + ErrorText.of(e);
         }
     }
 
@@ -187,7 +188,7 @@ final class ServiceManager {
                         .lines()
                         .noneMatch(job -> job.contains(" stop "));
             } catch (IOException e) {
-                LOG.warn("cannot determine whether {} is being restarted: {}", unit, e.getMessage());
+                LOG.warn("cannot determine whether {} is being restarted: {}", unit, ErrorText.of(e));
             }
         }
         return false;

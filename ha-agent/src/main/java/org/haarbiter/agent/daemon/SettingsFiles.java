@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.Stream;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.settings.SettingsException;
 import org.jspecify.annotations.Nullable;
 
@@ -67,7 +68,8 @@ record SettingsFiles(Path path) {
                     .toList();
         } catch (IOException e) {
             throw new SettingsException(
-                    List.of(path + ": cannot be read: " + e + " (must be readable by the agent's user)"), e);
+                    List.of(path + ": cannot be read: " + ErrorText.of(e) + " (must be readable by the agent's user)"),
+                    e);
         }
     }
 

@@ -8,6 +8,7 @@ import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.agent.engine.disk.DurableFiles;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.time.Ticker;
 import org.jspecify.annotations.Nullable;
@@ -74,7 +75,7 @@ final class StateDirectoryProbe implements AutoCloseable {
                 failure = null;
             } catch (IOException e) {
                 failure = notWritable(
-                        e.toString(), "Free space on its disk, mount it read-write, or fix its permissions.");
+                        ErrorText.of(e), "Free space on its disk, mount it read-write, or fix its permissions.");
             }
             writingSinceNanos = null;
             LockSupport.parkNanos(this, interval.toNanos());

@@ -9,6 +9,7 @@ import java.util.function.Function;
 import org.haarbiter.common.http.HttpListener;
 import org.haarbiter.common.http.HttpListener.Reply;
 import org.haarbiter.common.http.HttpListener.Request;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.ratelimit.ConnectionLimits;
 import org.haarbiter.common.ratelimit.RateLimiter;
 import org.haarbiter.common.time.Ticker;
@@ -52,7 +53,7 @@ final class StatusListener implements AutoCloseable {
         } catch (IOException e) {
             throw new IOException(
                     name + ": cannot listen on " + address.getHostString() + ":" + address.getPort() + ": "
-                            + e.getMessage(),
+                            + ErrorText.of(e),
                     e);
         }
     }

@@ -13,6 +13,7 @@ import org.haarbiter.agent.engine.GracePeriod;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.process.HostLock;
 import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.text.ErrorText;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -105,7 +106,7 @@ final class StopHook {
         try (HostLock lock = HostLock.tryAcquire(RunningAgent.lockName(settings))) {
             return lock == null;
         } catch (IOException e) {
-            LOG.warn("cannot determine whether another agent manages the server: {}", e.getMessage());
+            LOG.warn("cannot determine whether another agent manages the server: {}", ErrorText.of(e));
             return false;
         }
     }
@@ -266,7 +267,7 @@ final class StopHook {
             return observation.stoppedThreads().hasReceiver()
                     && AgentCore.isReceiverStoppedExternally(replication.read(), observation);
         } catch (IOException e) {
-            LOG.warn("cannot tell who has stopped replication: {}", e.toString());
+            LOG.warn("cannot tell who has stopped replication: {}", ErrorText.of(e));
             return false;
         }
     }
@@ -290,7 +291,7 @@ final class StopHook {
         } catch (IOException e) {
             LOG.warn(
                     "the next agent may take this seal for an operator's stop, and leave replication stopped: {}",
-                    e.toString());
+                    ErrorText.of(e));
         }
         try {
             engine.seal(timeout);

@@ -20,6 +20,7 @@ import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.SwitchoverRequest;
 import org.haarbiter.common.model.VirtualIpStatus;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.time.Ticker;
 import org.haarbiter.common.transport.HostNames;
@@ -77,7 +78,7 @@ final class VirtualIpHolder {
         try {
             this.ips = locate(settings);
         } catch (IOException e) {
-            throw new IOException(e.getMessage() + ". " + SUBNET_REMEDY, e);
+            throw new IOException(ErrorText.of(e) + ". " + SUBNET_REMEDY, e);
         }
     }
 
@@ -110,7 +111,7 @@ final class VirtualIpHolder {
                     LOG.warn("the stop hook removed the virtual IP {}", ip);
                 }
             } catch (IOException e) {
-                LOG.warn("{}; the address expires with the lease", e.getMessage());
+                LOG.warn("{}; the address expires with the lease", ErrorText.of(e));
             }
         }
     }
@@ -147,7 +148,7 @@ final class VirtualIpHolder {
     private static Problem unavailable(IOException cause, String remedy) {
         return Problem.critical(
                 ProblemCode.VIRTUAL_IP_UNAVAILABLE,
-                "The virtual IP is unavailable: " + cause.getMessage() + ".",
+                "The virtual IP is unavailable: " + ErrorText.of(cause) + ".",
                 remedy);
     }
 
@@ -223,7 +224,7 @@ final class VirtualIpHolder {
         } catch (RuntimeException e) {
             LOG.error("internal error while managing the virtual IP", e);
             held = false;
-            blocker = unavailable(new IOException("internal error: " + e, e), "Restart the agent.");
+            blocker = unavailable(new IOException("internal error: " + ErrorText.of(e), e), "Restart the agent.");
             request = SwitchoverRequest.VIRTUAL_IP_UNAVAILABLE;
         }
     }
@@ -266,7 +267,7 @@ final class VirtualIpHolder {
             }
             return false;
         } catch (IOException e) {
-            LOG.warn("cannot list this host's addresses: {}", e.getMessage());
+            LOG.warn("cannot list this host's addresses: {}", ErrorText.of(e));
             return true;
         }
     }
@@ -316,7 +317,7 @@ final class VirtualIpHolder {
                 ip.remove(connections);
                 LOG.info("removed the virtual IP {}", ip);
             } catch (IOException e) {
-                LOG.warn("{}; the address expires with the lease", e.getMessage());
+                LOG.warn("{}; the address expires with the lease", ErrorText.of(e));
             }
         }
         held = false;

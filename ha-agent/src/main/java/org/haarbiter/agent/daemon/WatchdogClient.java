@@ -5,6 +5,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
 import org.haarbiter.agent.process.HostLock;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonThreads;
 import org.jspecify.annotations.Nullable;
 
@@ -89,7 +90,7 @@ final class WatchdogClient {
             }
             return opened;
         } catch (IOException e) {
-            disconnected(Files.exists(socket) ? "is not reachable (" + e.getMessage() + ")" : ABSENT);
+            disconnected(Files.exists(socket) ? "is not reachable (" + ErrorText.of(e) + ")" : ABSENT);
             return null;
         }
     }

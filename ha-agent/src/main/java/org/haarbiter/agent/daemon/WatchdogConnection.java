@@ -16,6 +16,7 @@ import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.agent.process.HostLock;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.settings.Timing;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -129,7 +130,7 @@ final class WatchdogConnection implements AutoCloseable {
         try {
             channel.write(ByteBuffer.wrap((line + "\n").getBytes(StandardCharsets.UTF_8)));
         } catch (IOException e) {
-            LOG.debug("cannot send '{}': {}", line, e.toString());
+            LOG.debug("cannot send '{}': {}", line, ErrorText.of(e));
         }
     }
 
@@ -173,7 +174,7 @@ final class WatchdogConnection implements AutoCloseable {
         try (channel) {
             selector.close();
         } catch (IOException e) {
-            LOG.warn("cannot close the watchdog connection: {}", e.toString());
+            LOG.warn("cannot close the watchdog connection: {}", ErrorText.of(e));
         }
     }
 }

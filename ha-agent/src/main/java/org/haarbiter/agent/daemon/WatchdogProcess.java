@@ -10,6 +10,7 @@ import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import org.haarbiter.common.logging.Logging;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.settings.SettingsException;
 import org.slf4j.Logger;
@@ -73,7 +74,7 @@ final class WatchdogProcess {
                         versions.put(file, version);
                         errors.remove(file);
                     } catch (SettingsException | IOException e) {
-                        String error = String.valueOf(e.getMessage());
+                        String error = ErrorText.of(e);
                         if (!error.equals(errors.put(file, error))) {
                             LOG.error("{} was rejected: {}", file, error);
                         }

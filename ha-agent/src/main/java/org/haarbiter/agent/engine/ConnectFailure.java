@@ -6,6 +6,7 @@ import java.net.NoRouteToHostException;
 import java.net.SocketTimeoutException;
 import java.net.UnknownHostException;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.text.ErrorText;
 
 /** Builds operator messages for failed connections to another member's server. */
 public final class ConnectFailure {
@@ -26,6 +27,6 @@ public final class ConnectFailure {
         return e instanceof ConnectException
                 ? "connection refused by " + server + ": check " + listenSettings
                         + ", and 'address' in its agent's settings"
-                : "cannot connect to " + server + ": " + e.getMessage();
+                : "cannot connect to " + server + ": " + ErrorText.of(e);
     }
 }

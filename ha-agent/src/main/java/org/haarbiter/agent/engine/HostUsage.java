@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.haarbiter.common.model.ResourceUsage;
+import org.haarbiter.common.model.text.ErrorText;
 import org.jspecify.annotations.Nullable;
 
 /** Measures the resources that a server shares with the other processes on its host. Thread-safe. */
@@ -37,7 +38,7 @@ public final class HostUsage {
         try {
             matcher = MEMORY.matcher(Files.readString(MEMINFO));
         } catch (IOException e) {
-            throw new EngineException("cannot read " + MEMINFO + ": " + e.getMessage(), e);
+            throw new EngineException("cannot read " + MEMINFO + ": " + ErrorText.of(e), e);
         }
         if (matcher.find()) {
             long total = Long.parseLong(matcher.group(1)) << 10;

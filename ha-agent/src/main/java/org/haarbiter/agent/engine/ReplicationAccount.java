@@ -10,6 +10,7 @@ import java.util.Objects;
 import java.util.UUID;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.settings.Credentials;
 import org.haarbiter.common.settings.SettingsSection;
 import org.haarbiter.common.tls.TlsDirectory;
@@ -154,7 +155,7 @@ public final class ReplicationAccount {
         } catch (NoSuchFileException e) {
             LOG.debug("no replication password is stored yet", e);
         } catch (IOException e) {
-            LOG.warn("cannot read {} ({}); the agent fetches the password again", file(), e.toString());
+            LOG.warn("cannot read {} ({}); the agent fetches the password again", file(), ErrorText.of(e));
         }
         current = loaded;
         return loaded;

@@ -7,6 +7,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.ChildProcesses;
 import org.haarbiter.common.settings.SettingsSection;
 import org.jspecify.annotations.Nullable;
@@ -84,7 +85,7 @@ public record ServerCommands(
                 throw new EngineException(operation + " exited with code " + exitCode + ": " + tail(output.path));
             }
         } catch (IOException e) {
-            throw new EngineException(operation + ": " + e.getMessage(), e);
+            throw new EngineException(operation + ": " + ErrorText.of(e), e);
         }
     }
 

@@ -20,6 +20,7 @@ import org.haarbiter.common.join.JoinClient;
 import org.haarbiter.common.join.JoinException;
 import org.haarbiter.common.join.JoinToken;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.settings.Credentials;
 import org.haarbiter.common.tls.TlsDirectory;
 import org.snakeyaml.engine.v2.api.Dump;
@@ -240,7 +241,8 @@ final class AgentJoin {
             new ServerSocket(port, 1, address).close();
         } catch (IOException e) {
             throw new JoinException(
-                    "The agent cannot listen on " + new HostPort(address.getHostAddress(), port) + ": " + e.getMessage()
+                    "The agent cannot listen on " + new HostPort(address.getHostAddress(), port) + ": "
+                            + ErrorText.of(e)
                             + ". Check --address, or join all members of the group with a --port-offset such as 10.",
                     e);
         }

@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.logging.Level;
 import java.util.logging.Logger;
 import org.haarbiter.common.join.JoinException;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonCommandLine;
 import org.haarbiter.common.settings.SettingsException;
 import org.snakeyaml.engine.v2.exceptions.YamlEngineException;
@@ -66,7 +67,7 @@ public final class HostSetupMain {
         } catch (JoinException e) {
             System.err.println(prefix + e.getMessage());
         } catch (IOException e) {
-            System.err.println(prefix + e);
+            System.err.println(prefix + ErrorText.of(e));
         }
         System.exit(exitCode);
     }

@@ -13,6 +13,7 @@ import java.util.function.Supplier;
 import org.haarbiter.common.join.JoinException;
 import org.haarbiter.common.join.JoinProgress;
 import org.haarbiter.common.join.JoinProgress.State;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.model.text.TextSanitizer;
 
 /** Shows the progress of a new member until it is a replica. Stateless. */
@@ -85,7 +86,7 @@ final class JoinWatcher {
             }
         } catch (IOException | IllegalArgumentException e) {
             return new JoinProgress(
-                    State.BLOCKED, "The agent does not respond on port " + port + " (" + e.getMessage() + ").");
+                    State.BLOCKED, "The agent does not respond on port " + port + " (" + ErrorText.of(e) + ").");
         }
     }
 }

@@ -19,6 +19,7 @@ import org.haarbiter.agent.engine.ReplicationAccount;
 import org.haarbiter.agent.engine.redis.RedisAdminSession;
 import org.haarbiter.common.join.JoinException;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.settings.Credentials;
 import org.jspecify.annotations.Nullable;
 
@@ -165,7 +166,7 @@ final class RedisServerSetup implements ServerSetup {
 
     private static JoinException failure(Exception e) {
         return new JoinException(
-                e instanceof EngineException ? String.valueOf(e.getMessage()) : "Cannot read the server's files: " + e,
+                e instanceof EngineException ? ErrorText.of(e) : "Cannot read the server's files: " + ErrorText.of(e),
                 e);
     }
 

@@ -9,6 +9,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.List;
 import org.haarbiter.common.join.JoinException;
+import org.haarbiter.common.model.text.ErrorText;
 
 /**
  * Lets the unprivileged agent stop, start and configure its own server. systemd runs one root process for each
@@ -33,7 +34,7 @@ final class RootHelper {
             channel.shutdownOutput();
             response = read(Channels.newInputStream(channel)).strip();
         } catch (IOException e) {
-            throw new JoinException("Cannot reach the root helper at " + socket + ": " + e.getMessage(), e);
+            throw new JoinException("Cannot reach the root helper at " + socket + ": " + ErrorText.of(e), e);
         }
         // The JVM may print warnings before the response.
         if (!("\n" + response).endsWith("\n" + OK)) {
@@ -62,7 +63,7 @@ final class RootHelper {
             System.err.println("completed: " + verb + " " + unit);
             return OK;
         } catch (IOException | JoinException e) {
-            String response = "The root helper failed: " + (e instanceof JoinException ? e.getMessage() : e.toString());
+            String response = "The root helper failed: " + ErrorText.of(e);
             System.err.println(response);
             return response;
         }

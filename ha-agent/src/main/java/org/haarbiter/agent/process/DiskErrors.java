@@ -6,6 +6,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.IntStream;
+import org.haarbiter.common.model.text.ErrorText;
 
 /** Classifies the errors of file operations. */
 public final class DiskErrors {
@@ -62,6 +63,6 @@ public final class DiskErrors {
 
     private static boolean hasErrno(IOException e, int errno) {
         // Java exposes the errno only as the C library's text, in the language of this process.
-        return String.valueOf(e.getMessage()).endsWith(LibC.strerror(errno));
+        return ErrorText.of(e).endsWith(LibC.strerror(errno));
     }
 }

@@ -6,6 +6,7 @@ import java.util.function.Consumer;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.ExitListener;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonThreads;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -120,7 +121,7 @@ public final class ExitHandler implements AutoCloseable {
         try {
             target.kill(reason);
         } catch (IOException e) {
-            throw new EngineException(String.valueOf(e.getMessage()), e);
+            throw new EngineException(ErrorText.of(e), e);
         }
         if (alive) {
             killListener.accept(reason);

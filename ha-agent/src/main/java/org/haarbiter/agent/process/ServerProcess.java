@@ -15,6 +15,7 @@ import java.util.Collections;
 import java.util.Set;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.Niceness;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -86,7 +87,7 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
         } catch (IOException e) {
             return Problem.warning(
                     ProblemCode.SERVER_NOT_KILLABLE,
-                    "The agent could not fence this server if it hung: " + e.getMessage() + ".",
+                    "The agent could not fence this server if it hung: " + ErrorText.of(e) + ".",
                     pid == INIT_PID
                             ? "Let a separate container own the pid namespace: the watchdog container with Docker, or"
                                     + " shareProcessNamespace: true in Kubernetes."
@@ -178,7 +179,7 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
         try {
             return !Collections.disjoint(sockets(), SocketTable.servingSockets(Path.of("/proc/" + pid + "/net")));
         } catch (IOException | DirectoryIteratorException e) {
-            LOG.warn("cannot list the sockets of server process {}: {}", pid, e.toString());
+            LOG.warn("cannot list the sockets of server process {}: {}", pid, ErrorText.of(e));
             return true;
         }
     }
@@ -300,7 +301,7 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
                 }
             }
         } catch (IOException e) {
-            LOG.debug("cannot read the cgroups of server process {}: {}", pid, e.getMessage());
+            LOG.debug("cannot read the cgroups of server process {}: {}", pid, ErrorText.of(e));
         }
         return isStopped();
     }
@@ -319,7 +320,7 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
                 }
             }
         } catch (IOException | DirectoryIteratorException e) {
-            LOG.debug("cannot list the threads of server process {}: {}", pid, e.getMessage());
+            LOG.debug("cannot list the threads of server process {}: {}", pid, ErrorText.of(e));
         }
         return false;
     }
@@ -398,7 +399,7 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
         try {
             Niceness.setProcess(pid, Niceness.MAX_NICE);
         } catch (IOException e) {
-            LOG.debug("cannot lower the priority of exiting server process {}: {}", pid, e.getMessage());
+            LOG.debug("cannot lower the priority of exiting server process {}: {}", pid, ErrorText.of(e));
         }
     }
 
@@ -417,7 +418,7 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
             boostCount++;
             return true;
         } catch (IOException e) {
-            LOG.debug("cannot raise the priority of server process {}: {}", pid, e.getMessage());
+            LOG.debug("cannot raise the priority of server process {}: {}", pid, ErrorText.of(e));
             return false;
         }
     }
@@ -437,7 +438,7 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
                 }
             }
         } catch (IOException e) {
-            LOG.warn("cannot restore the priority of server process {} or of its children: {}", pid, e.getMessage());
+            LOG.warn("cannot restore the priority of server process {} or of its children: {}", pid, ErrorText.of(e));
         }
     }
 

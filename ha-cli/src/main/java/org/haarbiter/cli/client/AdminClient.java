@@ -26,6 +26,7 @@ import org.haarbiter.cli.CliException;
 import org.haarbiter.cli.ExitCode;
 import org.haarbiter.common.api.ErrorView;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.model.text.TextSanitizer;
 import org.haarbiter.common.settings.OwnerOnlyFile;
 import org.haarbiter.common.settings.SettingsException;
@@ -165,7 +166,7 @@ public final class AdminClient {
     }
 
     private static String describe(IOException e) {
-        return e instanceof JsonProcessingException json ? json.getOriginalMessage() : String.valueOf(e.getMessage());
+        return e instanceof JsonProcessingException json ? json.getOriginalMessage() : ErrorText.of(e);
     }
 
     private String requireSuccess(Response response) throws CliException {
@@ -340,13 +341,13 @@ public final class AdminClient {
                     master + (sent ? " did not respond within " + remainingMillis + " ms" : " does not respond"), sent);
         } catch (SSLException e) {
             throw new RequestFailedException(
-                    master + ": TLS: " + e.getMessage()
+                    master + ": TLS: " + ErrorText.of(e)
                             + " (check that its admin port uses TLS, that its certificate is issued by the CA in --ca and contains this address, and that"
                             + " it trusts --cert)",
                     sent);
         } catch (IOException e) {
             throw new RequestFailedException(
-                    master + ": " + e.getMessage()
+                    master + ": " + ErrorText.of(e)
                             + (socketFactory == null ? " (if its admin port uses TLS, give --ca)" : ""),
                     sent);
         }

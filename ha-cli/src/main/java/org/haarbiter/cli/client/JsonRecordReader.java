@@ -21,6 +21,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import org.haarbiter.common.api.RecordReflection;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.model.text.TextSanitizer;
 import org.jspecify.annotations.Nullable;
 
@@ -163,7 +164,7 @@ public final class JsonRecordReader {
         try {
             return shape.constructor().newInstance(values.toArray());
         } catch (InvocationTargetException e) {
-            throw new JsonParseException(parser, type.getSimpleName() + ": " + e.getCause(), e);
+            throw new JsonParseException(parser, type.getSimpleName() + ": " + ErrorText.of(e.getCause()), e);
         } catch (ReflectiveOperationException e) {
             throw new IllegalStateException(type + " is not an API record", e);
         }

@@ -9,6 +9,7 @@ import org.haarbiter.cli.CliException;
 import org.haarbiter.cli.ExitCode;
 import org.haarbiter.cli.client.AdminClient;
 import org.haarbiter.common.api.Backup;
+import org.haarbiter.common.model.text.ErrorText;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -37,7 +38,7 @@ final class BackupCommand extends ArbiterCommand {
             backup.verifiedState();
         } catch (IOException e) {
             throw new CliException(
-                    ExitCode.REJECTED, "The backup arrived damaged: " + e.getMessage() + ". Nothing was written.");
+                    ExitCode.REJECTED, "The backup arrived damaged: " + ErrorText.of(e) + ". Nothing was written.");
         }
         if (backup.index() == 0) {
             throw new CliException(
@@ -49,7 +50,7 @@ final class BackupCommand extends ArbiterCommand {
         } catch (FileAlreadyExistsException e) {
             throw new CliException(ExitCode.USAGE, file + " exists. Choose another name, or add --overwrite.");
         } catch (IOException e) {
-            throw new CliException(ExitCode.USAGE, file + " cannot be written: " + e + ".");
+            throw new CliException(ExitCode.USAGE, file + " cannot be written: " + ErrorText.of(e) + ".");
         }
         if (hactl().isMachineOutput()) {
             hactl().print(AdminClient.toJson(new TreeMap<>(Map.of(

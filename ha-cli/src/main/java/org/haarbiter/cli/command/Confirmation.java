@@ -4,6 +4,7 @@ import java.io.IOException;
 import org.haarbiter.cli.CliEnvironment;
 import org.haarbiter.cli.CliException;
 import org.haarbiter.cli.ExitCode;
+import org.haarbiter.common.model.text.ErrorText;
 import picocli.CommandLine.Option;
 
 /** The option {@code --yes} of a dangerous command, and the prompt that it replaces. */
@@ -34,7 +35,7 @@ final class Confirmation {
         try {
             line = context.in().readLine();
         } catch (IOException e) {
-            throw new CliException(ExitCode.USAGE, "cannot read the confirmation: " + e.getMessage());
+            throw new CliException(ExitCode.USAGE, "cannot read the confirmation: " + ErrorText.of(e));
         }
         if (line == null || !line.strip().equals(expected)) {
             throw new CliException(ExitCode.USAGE, "not confirmed; nothing was done");

@@ -17,6 +17,7 @@ import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.GroupSettings;
 import org.haarbiter.common.api.PolicyPatch;
 import org.haarbiter.common.api.TrafficClassSpec;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.settings.SettingsException;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -88,7 +89,7 @@ final class GroupApplyCommand extends ArbiterCommand {
                         .sorted()
                         .forEach(found::add);
             } catch (IOException e) {
-                throw new CliException(ExitCode.USAGE, path + ": cannot be listed: " + e);
+                throw new CliException(ExitCode.USAGE, path + ": cannot be listed: " + ErrorText.of(e));
             }
             if (found.size() == before) {
                 throw new CliException(

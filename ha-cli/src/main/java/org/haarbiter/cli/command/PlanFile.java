@@ -7,6 +7,7 @@ import java.nio.file.Path;
 import java.util.Map;
 import org.haarbiter.cli.CliException;
 import org.haarbiter.cli.ExitCode;
+import org.haarbiter.common.model.text.ErrorText;
 import org.snakeyaml.engine.v2.api.Load;
 import org.snakeyaml.engine.v2.api.LoadSettings;
 import org.snakeyaml.engine.v2.exceptions.YamlEngineException;
@@ -63,7 +64,7 @@ record PlanFile(String group, String to, long epoch) {
             }
             throw notAPlan(file, "not a YAML mapping");
         } catch (IOException e) {
-            throw notAPlan(file, "cannot be read: " + e);
+            throw notAPlan(file, "cannot be read: " + ErrorText.of(e));
         } catch (YamlEngineException e) {
             throw notAPlan(file, String.valueOf(e.getMessage()));
         }

@@ -24,6 +24,7 @@ import org.haarbiter.cli.CliException;
 import org.haarbiter.cli.ExitCode;
 import org.haarbiter.cli.output.YamlText;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.model.text.TextSanitizer;
 import org.haarbiter.common.settings.Credentials;
 
@@ -96,7 +97,8 @@ public record HostFileWriter(Path directory, String group, String site, List<Hos
                     out.write(file.getValue().getBytes(StandardCharsets.UTF_8));
                 }
             } catch (IOException e) {
-                throw new CliException(ExitCode.USAGE, "--write: " + file.getKey() + " cannot be written: " + e);
+                throw new CliException(
+                        ExitCode.USAGE, "--write: " + file.getKey() + " cannot be written: " + ErrorText.of(e));
             }
         }
         return files.keySet().stream().map(Path::toString).toList();

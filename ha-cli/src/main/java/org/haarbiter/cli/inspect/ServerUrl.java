@@ -15,6 +15,7 @@ import org.haarbiter.agent.engine.redis.RedisInspector;
 import org.haarbiter.cli.CliException;
 import org.haarbiter.cli.ExitCode;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.settings.Credentials;
 import org.haarbiter.common.settings.SettingsException;
 import org.haarbiter.common.tls.CaCertificates;
@@ -93,7 +94,8 @@ public record ServerUrl(String scheme, String user, HostPort address) {
             return new RedisInspector(account, tls, timeout);
         } catch (IOException | GeneralSecurityException e) {
             throw new CliException(
-                    ExitCode.USAGE, "--server-ca: " + ca + " (must be a file with PEM certificates): " + e);
+                    ExitCode.USAGE,
+                    "--server-ca: " + ca + " (must be a file with PEM certificates): " + ErrorText.of(e));
         } catch (SettingsException e) {
             throw new CliException(ExitCode.USAGE, "the TLS files cannot be used: " + e.getMessage());
         }

@@ -17,6 +17,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import org.haarbiter.common.model.text.ErrorText;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -191,7 +192,7 @@ public final class AdminCommandBinder {
         try {
             return RecordReflection.canonicalConstructor(type).newInstance(values.toArray());
         } catch (InvocationTargetException e) {
-            throw new IllegalArgumentException(path + e.getCause(), e);
+            throw new IllegalArgumentException(path + ErrorText.of(e.getCause()), e);
         } catch (ReflectiveOperationException e) {
             throw new IllegalStateException(type + " is not an API record", e);
         }

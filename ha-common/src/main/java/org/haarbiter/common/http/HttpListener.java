@@ -41,6 +41,7 @@ import java.util.function.Function;
 import java.util.function.IntFunction;
 import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLSession;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.ratelimit.ConnectionLimits;
 import org.haarbiter.common.time.Ticker;
 import org.haarbiter.common.tls.TlsContext;
@@ -187,7 +188,7 @@ public final class HttpListener implements AutoCloseable {
         this.serverChannel = bindFuture.channel();
         if (!bindFuture.isSuccess()) {
             close();
-            throw new IOException(String.valueOf(bindFuture.cause().getMessage()), bindFuture.cause());
+            throw new IOException(ErrorText.of(bindFuture.cause()), bindFuture.cause());
         }
     }
 
@@ -342,9 +343,9 @@ public final class HttpListener implements AutoCloseable {
         public void exceptionCaught(ChannelHandlerContext context, Throwable error) {
             Throwable cause = error.getCause() == null ? error : error.getCause();
             if (error instanceof IOException) {
-                LOG.debug("{}: {}: {}", name, context.channel().remoteAddress(), error.toString());
+                LOG.debug("{}: {}: {}", name, context.channel().remoteAddress(), ErrorText.of(error));
             } else {
-                recordRejection(context, cause.toString());
+                recordRejection(context, ErrorText.of(cause));
             }
             context.close();
         }

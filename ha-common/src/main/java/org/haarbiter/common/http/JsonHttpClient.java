@@ -25,6 +25,7 @@ import java.util.concurrent.TimeoutException;
 import javax.net.ssl.SSLPeerUnverifiedException;
 import javax.net.ssl.SSLSession;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.tls.TlsContext;
 import org.jspecify.annotations.Nullable;
 
@@ -184,7 +185,7 @@ public final class JsonHttpClient {
                 return wrapped.exception;
             }
             if (cause instanceof BoundedBody.TooLongException) {
-                return HttpClientException.tooLong(operation + ": " + cause.getMessage());
+                return HttpClientException.tooLong(operation + ": " + ErrorText.of(cause));
             }
             if (cause instanceof TimeoutException) {
                 return HttpClientException.timeout(operation);
@@ -194,11 +195,10 @@ public final class JsonHttpClient {
                 return HttpClientException.timeout(operation);
             }
             if (cause instanceof IOException) {
-                return HttpClientException.connectionLost(String.valueOf(
-                        cause.getMessage() == null ? cause.getClass().getSimpleName() : cause.getMessage()));
+                return HttpClientException.connectionLost(ErrorText.of(cause));
             }
         }
-        return HttpClientException.connectionLost(String.valueOf(failure));
+        return HttpClientException.connectionLost(ErrorText.of(failure));
     }
 
     private JsonNode parseResponse(HttpResponse<byte[]> response) throws HttpClientException {

@@ -14,6 +14,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.Roster;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.protocol.JoinRequest;
 import org.haarbiter.common.tls.KeyIds;
@@ -121,8 +122,8 @@ public final class CertificateRenewer implements AutoCloseable {
         } catch (JoinException | IOException | GeneralSecurityException | RuntimeException e) {
             Problem failure = Problem.warning(
                     ProblemCode.TLS_RENEWAL_FAILED,
-                    "The agent cannot update its TLS files: " + (e instanceof JoinException ? e.getMessage() : e)
-                            + ". Its certificate expires at " + tls.expiresAt() + ".",
+                    "The agent cannot update its TLS files: " + ErrorText.of(e) + ". Its certificate expires at "
+                            + tls.expiresAt() + ".",
                     "Make sure that the agent reaches the masters' join port and can write to " + files.path() + ".");
             if (!failure.equals(problem)) {
                 LOG.warn("{}", failure);

@@ -15,6 +15,7 @@ import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLException;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.PasswordTask;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.protocol.JoinRequest;
 import org.haarbiter.common.protocol.JoinResponse;
 import org.haarbiter.common.settings.SettingsException;
@@ -69,7 +70,7 @@ public final class JoinClient {
         try {
             return new JoinClient(master, token);
         } catch (SSLException | SettingsException e) {
-            throw new JoinException("cannot use the CA of " + master + ": " + e.getMessage(), e);
+            throw new JoinException("cannot use the CA of " + master + ": " + ErrorText.of(e), e);
         }
     }
 
@@ -141,7 +142,7 @@ public final class JoinClient {
                             ? 0
                             : PasswordTask.parse(response.getPasswordTask()).generation());
         } catch (IOException | SettingsException | IllegalArgumentException e) {
-            throw new JoinException("cannot enroll " + member + " in " + directory + ": " + e, e);
+            throw new JoinException("cannot enroll " + member + " in " + directory + ": " + ErrorText.of(e), e);
         }
     }
 

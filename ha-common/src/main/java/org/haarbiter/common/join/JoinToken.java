@@ -11,6 +11,7 @@ import java.util.HexFormat;
 import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.tls.KeyIds;
 import org.jspecify.annotations.Nullable;
 
@@ -69,7 +70,7 @@ public record JoinToken(String id, String secret, String pin) {
             try (InputStream in = Files.newInputStream(file)) {
                 return parse(new String(in.readNBytes(1_000), StandardCharsets.UTF_8));
             } catch (IOException e) {
-                throw new JoinException("--token-file: cannot read " + file + " (" + e + ")", e);
+                throw new JoinException("--token-file: cannot read " + file + " (" + ErrorText.of(e) + ")", e);
             }
         }
         String text = option != null ? option : environment.get(VARIABLE);

@@ -19,6 +19,7 @@ import javax.net.ssl.SSLPeerUnverifiedException;
 import javax.net.ssl.SSLSession;
 import javax.net.ssl.SSLSocket;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.model.text.TextSanitizer;
 import org.haarbiter.common.protocol.FormatVersion;
 import org.haarbiter.common.protocol.JoinRequest;
@@ -93,7 +94,7 @@ public record JoinTransport(
                     }
                 } catch (IOException | IllegalArgumentException e) {
                     untrusted += e instanceof SSLPeerUnverifiedException ? 1 : 0;
-                    failures.add(targets.get(i) + ": " + TextSanitizer.sanitize(String.valueOf(e.getMessage())));
+                    failures.add(targets.get(i) + ": " + TextSanitizer.sanitize(ErrorText.of(e)));
                 }
             }
             if (untrusted == targets.size() || System.nanoTime() - deadlineNanos >= 0) {

@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Set;
+import org.haarbiter.common.model.text.ErrorText;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -108,7 +109,7 @@ public final class Niceness {
                 }
             }
         } catch (IOException e) {
-            LOG.warn("cannot lower the priority of the JIT compiler threads: {}", e.getMessage());
+            LOG.warn("cannot lower the priority of the JIT compiler threads: {}", ErrorText.of(e));
         }
     }
 
@@ -117,7 +118,7 @@ public final class Niceness {
         try {
             setThread(0, Math.min(ofThread(0) + NICE_STEP, MAX_NICE));
         } catch (IOException e) {
-            LOG.warn("cannot lower the priority of a background thread: {}", e.getMessage());
+            LOG.warn("cannot lower the priority of a background thread: {}", ErrorText.of(e));
         }
     }
 

@@ -13,6 +13,7 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Collections;
 import java.util.EnumSet;
 import java.util.Set;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.PathWalk;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -41,7 +42,7 @@ public final class OwnerOnlyFile {
                     "{}: cannot remove the permissions for other users (run: chmod o= {}): {}",
                     path,
                     path,
-                    e.toString());
+                    ErrorText.of(e));
         }
     }
 
@@ -67,7 +68,7 @@ public final class OwnerOnlyFile {
             return new String(Channels.newInputStream(channel).readAllBytes(), StandardCharsets.UTF_8);
         } catch (IOException e) {
             throw new SettingsException(
-                    file + ": cannot be read (" + e
+                    file + ": cannot be read (" + ErrorText.of(e)
                             + "); must be a readable file, and not a link in another user's directory",
                     e);
         }
@@ -83,7 +84,7 @@ public final class OwnerOnlyFile {
                         null);
             }
         } catch (IOException e) {
-            throw new SettingsException(file + ": cannot read its permissions (" + e + ")", e);
+            throw new SettingsException(file + ": cannot read its permissions (" + ErrorText.of(e) + ")", e);
         }
         return SettingsReader.readContent(file);
     }
@@ -95,7 +96,7 @@ public final class OwnerOnlyFile {
         } catch (NoSuchFileException e) {
             throw new SettingsException(file + ": not found (must be a file that only its owner can read)", e);
         } catch (IOException e) {
-            throw new SettingsException(file + ": cannot read its permissions (" + e + ")", e);
+            throw new SettingsException(file + ": cannot read its permissions (" + ErrorText.of(e) + ")", e);
         }
         if (!OWNER_PERMISSIONS.containsAll(permissions)) {
             throw new SettingsException(

@@ -13,6 +13,7 @@ import java.util.Optional;
 import java.util.function.Function;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.haarbiter.common.model.text.ErrorText;
 import org.jspecify.annotations.Nullable;
 import org.snakeyaml.engine.v2.api.LoadSettings;
 import org.snakeyaml.engine.v2.api.lowlevel.Compose;
@@ -105,7 +106,8 @@ public final class SettingsReader {
         } catch (CharacterCodingException e) {
             throw new SettingsException(file + ": not UTF-8 (must be a text file in UTF-8)", e);
         } catch (IOException e) {
-            throw new SettingsException(file + ": cannot be read (" + e + "); must be a readable file", e);
+            throw new SettingsException(
+                    file + ": cannot be read (" + ErrorText.of(e) + "); must be a readable file", e);
         }
     }
 

@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
+import org.haarbiter.common.model.text.ErrorText;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -70,7 +71,7 @@ public final class SystemdNotifier implements AutoCloseable {
         } catch (IOException | LinkageError e) {
             LOG.error(
                     "NOTIFY_SOCKET: {}: cannot report readiness, so the service manager may kill this process",
-                    e.getMessage());
+                    ErrorText.of(e));
             return none();
         }
     }
@@ -192,8 +193,8 @@ public final class SystemdNotifier implements AutoCloseable {
         try {
             target.send(lines.toString());
         } catch (IOException e) {
-            if (!Objects.equals(lastError, e.getMessage())) {
-                lastError = e.getMessage();
+            if (!Objects.equals(lastError, ErrorText.of(e))) {
+                lastError = ErrorText.of(e);
                 LOG.error("NOTIFY_SOCKET {}: {}: cannot notify the service manager", name, lastError);
             }
             return;

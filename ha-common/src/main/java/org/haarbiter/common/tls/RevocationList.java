@@ -10,6 +10,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.regex.Pattern;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.settings.SettingsException;
 
 /**
@@ -29,7 +30,9 @@ final class RevocationList {
             throw new SettingsException(file + ": not found (must be a file of serial numbers, which may be empty)", e);
         } catch (IOException e) {
             throw new SettingsException(
-                    file + ": cannot be read (" + e + "); must be a file of serial numbers, which may be empty", e);
+                    file + ": cannot be read (" + ErrorText.of(e)
+                            + "); must be a file of serial numbers, which may be empty",
+                    e);
         }
         Set<BigInteger> serials = new HashSet<>();
         for (int i = 0; i < lines.size(); i++) {

@@ -8,6 +8,7 @@ import javax.net.ssl.SSLSocket;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.protocol.FormatVersion;
 import org.haarbiter.common.protocol.LinkFrame;
 import org.haarbiter.common.protocol.MessageEncoder;
@@ -62,9 +63,9 @@ public final class TlsConnectivityCheck {
             }
         } catch (IOException e) {
             return tls == null
-                    ? linkDown("The connection to master " + master + " failed: " + e.getMessage() + ".")
+                    ? linkDown("The connection to master " + master + " failed: " + ErrorText.of(e) + ".")
                     : rejected(
-                            "The TLS connection to master " + master + " failed: " + e.getMessage() + ".",
+                            "The TLS connection to master " + master + " failed: " + ErrorText.of(e) + ".",
                             "Read the master's log, and check that its settings have a tls section.");
         }
     }

@@ -53,6 +53,7 @@ import javax.net.ssl.X509ExtendedTrustManager;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.settings.OwnerOnlyFile;
 import org.haarbiter.common.settings.SettingsException;
 import org.jspecify.annotations.Nullable;
@@ -205,7 +206,7 @@ public final class TlsContext {
                 receiver = previous;
             }
         } catch (SSLException e) {
-            LOG.info("tls: a handshake with this process's own certificate failed: {}", e.getMessage());
+            LOG.info("tls: a handshake with this process's own certificate failed: {}", ErrorText.of(e));
         }
     }
 
@@ -408,7 +409,7 @@ public final class TlsContext {
                     caCertificates.stream().map(ca -> new TrustAnchor(ca, null)).collect(Collectors.toSet());
             return new LoadedFiles(content, CertificateNames.of(chain.get(0)), server, client, expiresAt, anchors);
         } catch (SSLException e) {
-            throw new SettingsException("tls: " + settings.certificate() + " cannot be used: " + e.getMessage(), e);
+            throw new SettingsException("tls: " + settings.certificate() + " cannot be used: " + ErrorText.of(e), e);
         }
     }
 
@@ -427,7 +428,7 @@ public final class TlsContext {
                     .build();
             return ((JdkSslContext) client).context();
         } catch (SSLException e) {
-            throw new SettingsException(ca + " cannot be used: " + e.getMessage(), e);
+            throw new SettingsException(ca + " cannot be used: " + ErrorText.of(e), e);
         }
     }
 
@@ -467,7 +468,7 @@ public final class TlsContext {
             }
             return ((JdkSslContext) builder.build()).context();
         } catch (IOException | GeneralSecurityException e) {
-            throw new SettingsException(ca + " cannot be used: " + e.getMessage(), e);
+            throw new SettingsException(ca + " cannot be used: " + ErrorText.of(e), e);
         }
     }
 
@@ -521,7 +522,7 @@ public final class TlsContext {
             throw new SettingsException(file + ": not found (must be a file with certificates in PEM)", e);
         } catch (IOException e) {
             throw new SettingsException(
-                    file + ": cannot be read (" + e + "); must be a file with certificates in PEM", e);
+                    file + ": cannot be read (" + ErrorText.of(e) + "); must be a file with certificates in PEM", e);
         }
     }
 

@@ -21,6 +21,7 @@ import java.security.spec.ECGenParameterSpec;
 import java.util.Set;
 import java.util.TreeSet;
 import org.haarbiter.common.model.Roster;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.settings.SettingsException;
 import org.jspecify.annotations.Nullable;
 
@@ -98,7 +99,7 @@ public record TlsDirectory(Path path) {
             throw new SettingsException(rosterFile() + ": permission denied (run as its owner or as root)", e);
         } catch (IOException | IllegalArgumentException e) {
             throw new SettingsException(
-                    rosterFile() + ": " + e.getMessage() + "; copy the file from another master or agent", e);
+                    rosterFile() + ": " + ErrorText.of(e) + "; copy the file from another master or agent", e);
         }
     }
 

@@ -13,6 +13,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.protocol.LinkFrame;
 import org.haarbiter.common.protocol.WireException;
 import org.haarbiter.common.protocol.WireLimits;
@@ -79,7 +80,7 @@ final class FrameDecoder extends ProtobufVarint32FrameDecoder {
             }
             return PARSER.parseFrom(CodedInputStream.newInstance(message));
         } catch (IOException e) {
-            throw new WireException("frame: " + e.getMessage() + " (must be a LinkFrame message)");
+            throw new WireException("frame: " + ErrorText.of(e) + " (must be a LinkFrame message)");
         }
     }
 

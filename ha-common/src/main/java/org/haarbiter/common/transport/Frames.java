@@ -13,6 +13,7 @@ import java.nio.channels.ClosedChannelException;
 import java.util.concurrent.RejectedExecutionException;
 import javax.net.ssl.SSLException;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.model.text.TextSanitizer;
 import org.haarbiter.common.protocol.LinkFrame;
 import org.jspecify.annotations.Nullable;
@@ -70,7 +71,7 @@ final class Frames {
         if (root instanceof ClosedChannelException) {
             return "the connection was closed";
         }
-        String text = root.getMessage() == null ? root.toString() : root.getMessage();
+        String text = ErrorText.of(root);
         if (!(root instanceof SSLException)) {
             return text;
         }
@@ -79,9 +80,7 @@ final class Frames {
             deepest = cause;
         }
         return "TLS: " + TextSanitizer.redactTlsRecord(text)
-                + (deepest.getMessage() == null || text.contains(deepest.getMessage())
-                        ? ""
-                        : ": " + deepest.getMessage());
+                + (text.contains(ErrorText.of(deepest)) ? "" : ": " + ErrorText.of(deepest));
     }
 
     /** The peer's address; null if the socket is already closed. */

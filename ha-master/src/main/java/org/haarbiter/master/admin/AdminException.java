@@ -1,6 +1,7 @@
 package org.haarbiter.master.admin;
 
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.text.ErrorText;
 import org.jspecify.annotations.Nullable;
 
 /** A failed admin request. The message is returned to the caller. */
@@ -71,7 +72,7 @@ public final class AdminException extends Exception {
 
     /** The exception for malformed input, with the message of the cause. */
     public static AdminException badRequest(RuntimeException cause) {
-        return new AdminException(Kind.BAD_REQUEST, String.valueOf(cause.getMessage()), cause);
+        return new AdminException(Kind.BAD_REQUEST, ErrorText.of(cause), cause);
     }
 
     /** The exception for an unknown name. */

@@ -34,6 +34,7 @@ import org.haarbiter.common.api.StatusView;
 import org.haarbiter.common.http.HttpListener.Reply;
 import org.haarbiter.common.http.MetricsText;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.tls.CertificateNames;
 import org.haarbiter.master.admin.AdminException.Kind;
 import org.haarbiter.master.admin.Route.Call;
@@ -374,7 +375,8 @@ final class AdminHandlers {
                 throw adminException;
             }
             LOG.error("the admin API's backend failed", cause);
-            throw new AdminException(Kind.INTERNAL_ERROR, "internal error, see the master's log: " + cause, e);
+            throw new AdminException(
+                    Kind.INTERNAL_ERROR, "internal error, see the master's log: " + ErrorText.of(cause), e);
         }
     }
 

@@ -13,6 +13,7 @@ import org.haarbiter.common.http.HttpListener;
 import org.haarbiter.common.http.HttpListener.Reply;
 import org.haarbiter.common.http.HttpListener.Request;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.ratelimit.ConnectionLimits;
 import org.haarbiter.common.ratelimit.RateLimiter;
 import org.haarbiter.common.time.Ticker;
@@ -110,7 +111,8 @@ public final class AdminServer implements AutoCloseable {
             LOG.error("{} {}", request.method(), request.uri(), e);
             return errorReply(
                     request,
-                    new AdminException(Kind.INTERNAL_ERROR, "internal error in the master, see its log: " + e));
+                    new AdminException(
+                            Kind.INTERNAL_ERROR, "internal error in the master, see its log: " + ErrorText.of(e)));
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             return errorReply(request, new AdminException(Kind.INTERNAL_ERROR, "this master is stopping"));

@@ -15,6 +15,7 @@ import javax.net.ssl.SSLSession;
 import org.haarbiter.common.http.HttpListener.Reply;
 import org.haarbiter.common.http.HttpListener.Request;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.time.Ticker;
 import org.haarbiter.common.tls.CertificateNames;
 import org.haarbiter.common.tls.TlsContext;
@@ -199,7 +200,7 @@ final class LeaderProxy {
         } catch (IOException e) {
             throw new AdminException(
                     isCommand ? Kind.TIMEOUT : Kind.NO_LEADER,
-                    targetLabel + ", " + master + ", does not respond to this master: " + e.getMessage()
+                    targetLabel + ", " + master + ", does not respond to this master: " + ErrorText.of(e)
                             + (isCommand ? "; the command may have been executed (see hactl log)" : ""),
                     e);
         } finally {

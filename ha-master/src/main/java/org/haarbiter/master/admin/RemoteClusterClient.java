@@ -9,6 +9,7 @@ import java.util.TreeMap;
 import java.util.concurrent.locks.ReentrantLock;
 import org.haarbiter.common.http.HttpListener.Reply;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.time.Ticker;
 import org.haarbiter.common.tls.TlsContext;
 import org.haarbiter.master.admin.AdminException.Kind;
@@ -90,7 +91,7 @@ final class RemoteClusterClient {
                                 ? " denies this master access (give this master's certificate the viewer role there)"
                                 : status == Kind.NO_LEADER.status() ? " has no leader" : " returned status " + status));
             } catch (IOException e) {
-                problems.add(master + " does not respond: " + e.getMessage());
+                problems.add(master + " does not respond: " + ErrorText.of(e));
             } finally {
                 if (connection != null) {
                     connection.disconnect();

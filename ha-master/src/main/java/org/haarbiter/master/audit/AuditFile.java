@@ -17,6 +17,7 @@ import java.util.Set;
 import java.util.stream.Stream;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.settings.OwnerOnlyFile;
 import org.haarbiter.master.codec.StateCodec;
@@ -149,10 +150,10 @@ public final class AuditFile implements AutoCloseable {
         } catch (IOException e) {
             Problem unwritable = Problem.warning(
                     ProblemCode.AUDIT_LOG_UNWRITABLE,
-                    "The audit log " + file + " cannot be written: " + e.getMessage() + ".",
+                    "The audit log " + file + " cannot be written: " + ErrorText.of(e) + ".",
                     "Free disk space or fix the file's permissions.");
             problem = unwritable;
-            LOG.error("{}", unwritable, e);
+            LOG.error("{}", unwritable);
             return false;
         }
     }
@@ -174,7 +175,7 @@ public final class AuditFile implements AutoCloseable {
                     try {
                         return codec.line(lines[i]).index();
                     } catch (IOException e) {
-                        LOG.warn("audit log {}: ignoring an unreadable line at the end: {}", file, e.getMessage());
+                        LOG.warn("audit log {}: ignoring an unreadable line at the end: {}", file, ErrorText.of(e));
                     }
                 }
             }

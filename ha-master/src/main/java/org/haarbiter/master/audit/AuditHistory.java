@@ -19,6 +19,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import java.util.zip.GZIPInputStream;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.master.codec.StateCodec;
 import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ClusterState;
@@ -163,7 +164,7 @@ public final class AuditHistory {
         try {
             return codec.line(line);
         } catch (IOException e) {
-            LOG.debug("{}: skipping an unreadable line: {}", segment, e.getMessage());
+            LOG.debug("{}: skipping an unreadable line: {}", segment, ErrorText.of(e));
             return null;
         }
     }

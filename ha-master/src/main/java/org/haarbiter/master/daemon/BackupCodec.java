@@ -10,6 +10,7 @@ import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.haarbiter.common.api.Backup;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.protocol.FormatVersion;
 
 /** Reads and writes backup files. Thread-safe. */
@@ -60,7 +61,7 @@ final class BackupCodec {
         try {
             backup.verifiedState();
         } catch (IOException e) {
-            throw new IOException(corruptMessage(file, String.valueOf(e.getMessage())), e);
+            throw new IOException(corruptMessage(file, ErrorText.of(e)), e);
         }
         return backup;
     }

@@ -24,6 +24,7 @@ import java.util.stream.Stream;
 import org.haarbiter.common.api.Backup;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.time.Ticker;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -93,11 +94,11 @@ final class BackupScheduler implements AutoCloseable {
             upToDateNanos = ticker.nanos();
             failure = null;
         } catch (ExecutionException | TimeoutException e) {
-            LOG.info("the scheduled backup is postponed: {}", e.toString());
+            LOG.info("the scheduled backup is postponed: {}", ErrorText.of(e));
         } catch (IOException | RuntimeException e) {
             Problem problem = Problem.warning(
                     ProblemCode.BACKUP_FAILED,
-                    "The scheduled backup to " + settings.directory() + " failed: " + e + ".",
+                    "The scheduled backup to " + settings.directory() + " failed: " + ErrorText.of(e) + ".",
                     "Free disk space, fix the directory's permissions, or set backup.directory.");
             failure = problem;
             LOG.warn("{}", problem);

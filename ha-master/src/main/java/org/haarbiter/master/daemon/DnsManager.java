@@ -15,6 +15,7 @@ import java.util.concurrent.TimeUnit;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.CommandResult;
 import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.time.Ticker;
 import org.haarbiter.dns.DesiredRecords;
 import org.haarbiter.dns.DnsProvider;
@@ -216,7 +217,7 @@ final class DnsManager implements AutoCloseable {
             if (failure != null) {
                 LOG.debug(
                         "cannot propagate the commit index; followers get the DNS change with the next message: {}",
-                        failure.toString());
+                        ErrorText.of(failure));
             }
         });
     }

@@ -42,6 +42,7 @@ import org.haarbiter.common.api.WhyView;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MasterAddresses;
 import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.time.Ticker;
 import org.haarbiter.master.admin.AdminBackend;
@@ -526,7 +527,7 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
         } catch (IOException e) {
             throw new CompletionException(new AdminException(
                     AdminException.Kind.INTERNAL_ERROR,
-                    "cannot read this master's audit log: " + e.getMessage() + " (fix its permissions)",
+                    "cannot read this master's audit log: " + ErrorText.of(e) + " (fix its permissions)",
                     e));
         } catch (Exception e) {
             throw new CompletionException(e);
@@ -600,8 +601,7 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
         } else if (cause instanceof NotLeaderException notLeader) {
             future.completeExceptionally(notLeader(notLeader.leader()));
         } else if (cause instanceof RejectedExecutionException) {
-            future.completeExceptionally(
-                    new AdminException(AdminException.Kind.OVERLOADED, String.valueOf(cause.getMessage())));
+            future.completeExceptionally(new AdminException(AdminException.Kind.OVERLOADED, ErrorText.of(cause)));
         } else {
             future.completeExceptionally(cause == null ? new IllegalStateException("no result") : cause);
         }

@@ -4,7 +4,6 @@ import io.prometheus.client.CollectorRegistry;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.FileSystemException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Objects;
@@ -15,6 +14,7 @@ import java.util.stream.Stream;
 import org.haarbiter.common.logging.Logging;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MasterAddresses;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonCommandLine;
 import org.haarbiter.common.os.DaemonCommandLine.Exit;
 import org.haarbiter.common.os.DaemonCommandLine.Invocation;
@@ -144,9 +144,8 @@ public final class MasterMain {
             }
             return 0;
         } catch (RaftStartException | SettingsException | IOException e) {
-            // The message of a file system error may be only the path.
-            System.err.println(
-                    "ha-master " + command + ": " + (e instanceof FileSystemException ? e.toString() : e.getMessage()));
+
+            System.err.println("ha-master " + command + ": " + ErrorText.of(e));
             return 1;
         }
     }
@@ -170,7 +169,7 @@ public final class MasterMain {
                         exitCode.complete(1);
                     });
         } catch (SettingsException | IOException e) {
-            Logging.printFatal("ha-master cannot start: " + e.getMessage());
+            Logging.printFatal("ha-master cannot start: " + ErrorText.of(e));
             return 1;
         }
         Thread shutdownHook = new Thread(
@@ -192,7 +191,7 @@ public final class MasterMain {
             systemd.notifyReady();
             return exitCode.get();
         } catch (RaftStartException | IOException e) {
-            Logging.printFatal("ha-master cannot start: " + e.getMessage());
+            Logging.printFatal("ha-master cannot start: " + ErrorText.of(e));
             // A partly started node cannot be closed gracefully, and it has had no effect yet.
             Runtime.getRuntime().halt(1);
             return 1;
@@ -225,7 +224,7 @@ public final class MasterMain {
                     throw e;
                 }
                 if (first) {
-                    log.warn("waiting up to {} s for DNS: {}", OWN_NAME_TIMEOUT_SECONDS, e.getMessage());
+                    log.warn("waiting up to {} s for DNS: {}", OWN_NAME_TIMEOUT_SECONDS, ErrorText.of(e));
                 }
                 TimeUnit.MILLISECONDS.sleep(250);
             }

@@ -35,6 +35,7 @@ import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.Roster;
 import org.haarbiter.common.model.StampAuthenticator;
 import org.haarbiter.common.model.position.ReplicationProtocol;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.os.Niceness;
 import org.haarbiter.common.protocol.LivenessRequest;
@@ -512,7 +513,7 @@ public final class MasterNode implements AutoCloseable {
                 })
                 .whenComplete((done, failure) -> {
                     if (failure != null) {
-                        LOG.warn("cannot pass a background result to the decision thread: {}", failure.toString());
+                        LOG.warn("cannot pass a background result to the decision thread: {}", ErrorText.of(failure));
                     }
                 });
     }
@@ -690,7 +691,7 @@ public final class MasterNode implements AutoCloseable {
                 if (failure != null) {
                     LOG.warn(
                             "cannot commit a hook's completion, so the next leader will run it again: {}",
-                            failure.toString());
+                            ErrorText.of(failure));
                 }
             });
         }

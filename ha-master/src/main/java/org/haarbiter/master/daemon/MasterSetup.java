@@ -32,6 +32,7 @@ import org.haarbiter.common.join.JoinRoute;
 import org.haarbiter.common.join.JoinToken;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.NameSyntax;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonCommandLine;
 import org.haarbiter.common.protocol.InitialTokenMessage;
 import org.haarbiter.common.protocol.JoinRequest;
@@ -156,7 +157,7 @@ abstract class MasterSetup implements Callable<Integer> {
                 })
                 .setExecutionExceptionHandler((e, command, parsed) -> {
                     boolean invalid = e instanceof SettingsException;
-                    err.println(program + ": " + (invalid || e instanceof JoinException ? e.getMessage() : e));
+                    err.println(program + ": " + ErrorText.of(e));
                     return invalid ? DaemonCommandLine.EXIT_USAGE : 1;
                 })
                 .execute(Arrays.copyOfRange(arguments, 1, arguments.length));

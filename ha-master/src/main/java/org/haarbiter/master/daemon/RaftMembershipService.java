@@ -4,6 +4,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 import org.haarbiter.common.api.CommandResult;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.master.core.state.FleetEntries;
 import org.haarbiter.master.core.state.MasterChange;
 import org.haarbiter.master.loop.MasterLoop;
@@ -95,14 +96,14 @@ final class RaftMembershipService {
                     result.complete(new CommandResult(true, "master " + master + " " + successText, 0, index));
                     return;
                 }
-                record(actor, reason, master, failedChange, String.valueOf(failure.getMessage()))
+                record(actor, reason, master, failedChange, ErrorText.of(failure))
                         .whenComplete((ignored, secondAuditError) -> {
                             if (secondAuditError != null) {
                                 LOG.warn(
                                         "cannot record in the audit log that master {} {}: {}",
                                         master,
                                         failedChange.description(),
-                                        secondAuditError.toString());
+                                        ErrorText.of(secondAuditError));
                             }
                             result.complete(rejected(master, failure));
                         });
@@ -124,12 +125,12 @@ final class RaftMembershipService {
         String message = "master " + master + " " + change.description();
         if (auditError != null) {
             return new CommandResult(
-                    true, message + ", but recording this in the audit log failed: " + auditError.getMessage(), 0, 0);
+                    true, message + ", but recording this in the audit log failed: " + ErrorText.of(auditError), 0, 0);
         }
         return new CommandResult(true, message, 0, index == null ? 0 : index);
     }
 
     private static CommandResult rejected(HostPort master, Throwable failure) {
-        return new CommandResult(false, "master " + master + ": " + failure.getMessage(), 0, 0);
+        return new CommandResult(false, "master " + master + ": " + ErrorText.of(failure), 0, 0);
     }
 }

@@ -18,6 +18,7 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.function.IntToLongFunction;
 import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.dns.DesiredRecords;
 import org.haarbiter.dns.DnsProvider;
@@ -531,7 +532,7 @@ public final class DnsPublisher implements AutoCloseable {
                 batch.attempts().size(),
                 error);
         for (Attempt attempt : batch.attempts()) {
-            String message = "internal error in the DNS provider: " + error;
+            String message = "internal error in the DNS provider: " + ErrorText.of(error);
             finish(
                     attempt,
                     batch.step(),
@@ -608,7 +609,7 @@ public final class DnsPublisher implements AutoCloseable {
             warnings = provider.warnings(desired, timeout);
         } catch (RuntimeException e) {
             LOG.error("cannot check the DNS records of group {}", task.group, e);
-            warnings = List.of(DnsProvider.checkFailed(e.toString()));
+            warnings = List.of(DnsProvider.checkFailed(ErrorText.of(e)));
         }
         synchronized (tasks) {
             if (!warnings.equals(task.warnings)) {

@@ -37,6 +37,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import javax.net.ssl.SSLParameters;
 import org.haarbiter.common.model.CheckKind;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.time.Ticker;
 import org.haarbiter.master.core.endpoints.EndpointCheck;
 import org.haarbiter.master.core.endpoints.EndpointReport.ClusterView;
@@ -240,9 +241,7 @@ final class EndpointProbe {
         while (root != null && root.getCause() != null) {
             root = root.getCause();
         }
-        String text = root == null
-                ? "no reason given"
-                : root.getMessage() == null ? root.getClass().getSimpleName() : root.getMessage();
+        String text = ErrorText.of(root);
         // Local resource exhaustion must not count against the endpoint.
         boolean localFailure = root instanceof BindException || text.contains("Too many open files");
         finish(localFailure ? Result.UNKNOWN : Result.FAILURE, step + ": " + text);

@@ -7,6 +7,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.endpoints.EndpointReport;
 import org.haarbiter.master.core.state.QuorumTopology;
@@ -78,7 +79,9 @@ public final class EndpointVoteCollector {
                     } else {
                         // The master counts as abstaining, which hactl endpoint show displays.
                         LOG.debug(
-                                "master {} did not report its endpoint check results: {}", master, failure.toString());
+                                "master {} did not report its endpoint check results: {}",
+                                master,
+                                ErrorText.of(failure));
                     }
                 });
     }

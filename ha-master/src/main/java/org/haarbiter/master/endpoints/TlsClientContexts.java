@@ -5,6 +5,7 @@ import io.netty.handler.ssl.SslContextBuilder;
 import io.netty.handler.ssl.SslProvider;
 import io.netty.handler.ssl.util.InsecureTrustManagerFactory;
 import javax.net.ssl.SSLException;
+import org.haarbiter.common.model.text.ErrorText;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -39,7 +40,7 @@ final class TlsClientContexts {
             insecure = created;
             return created;
         } catch (SSLException e) {
-            throw new IllegalStateException("cannot run TLS checks: " + e.getMessage(), e);
+            throw new IllegalStateException("cannot run TLS checks: " + ErrorText.of(e), e);
         }
     }
 }

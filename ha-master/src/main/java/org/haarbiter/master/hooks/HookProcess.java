@@ -8,6 +8,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import org.haarbiter.common.model.text.ErrorText;
 import org.jspecify.annotations.Nullable;
 
 /** Runs one executable, without a shell, until it exits or times out. */
@@ -60,7 +61,7 @@ final class HookProcess {
             }
             outputTail = readTail(output);
         } catch (IOException e) {
-            problem = "cannot be run: " + e.getMessage();
+            problem = "cannot be run: " + ErrorText.of(e);
         } finally {
             if (process != null) {
                 process.descendants().forEach(ProcessHandle::destroyForcibly);

@@ -24,6 +24,7 @@ import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.common.model.HeartbeatResponse;
 import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.time.Ticker;
 import org.haarbiter.master.codec.StateCodec;
 import org.haarbiter.master.core.Arbiter;
@@ -426,7 +427,7 @@ public final class MasterLoop implements LogListener, AutoCloseable {
                 return;
             } catch (RuntimeException e) {
                 LOG.error("the decision loop failed", e);
-                observer.onFatalError("the decision loop failed: " + e, e);
+                observer.onFatalError("the decision loop failed: " + ErrorText.of(e), e);
                 return;
             }
         }
@@ -543,7 +544,7 @@ public final class MasterLoop implements LogListener, AutoCloseable {
         }
         propose(currentLog, entry).whenComplete((index, failure) -> {
             if (failure != null) {
-                LOG.warn("proposal {} failed: {}", entry.unwrapped().getClass().getSimpleName(), failure.toString());
+                LOG.warn("proposal {} failed: {}", entry.unwrapped().getClass().getSimpleName(), ErrorText.of(failure));
             }
         });
     }
@@ -588,7 +589,7 @@ public final class MasterLoop implements LogListener, AutoCloseable {
         try {
             entry = codec.entry(bytes);
         } catch (IOException e) {
-            throw new UncheckedIOException("cannot read log entry " + index + ": " + e.getMessage(), e);
+            throw new UncheckedIOException("cannot read log entry " + index + ": " + ErrorText.of(e), e);
         }
         ClusterState before = appliedState;
         ClusterState after = entry.applyTo(before, index);
@@ -629,7 +630,7 @@ public final class MasterLoop implements LogListener, AutoCloseable {
         try {
             state = codec.state(snapshot);
         } catch (IOException e) {
-            throw new UncheckedIOException("cannot read the snapshot: " + e.getMessage(), e);
+            throw new UncheckedIOException("cannot read the snapshot: " + ErrorText.of(e), e);
         }
         ClusterState before = appliedState;
         appliedState = state;

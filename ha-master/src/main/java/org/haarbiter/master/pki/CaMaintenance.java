@@ -22,6 +22,7 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MasterAddresses;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.protocol.InitialTokenMessage;
 import org.haarbiter.common.protocol.JoinRequest;
@@ -107,7 +108,7 @@ public final class CaMaintenance implements AutoCloseable {
                     | JoinException
                     | JoinRejectedException
                     | RuntimeException e) {
-                String message = e instanceof JoinException ? String.valueOf(e.getMessage()) : e.toString();
+                String message = ErrorText.of(e);
                 if (!message.equals(failures.put(description, message)) && !scheduler.isShutdown()) {
                     LOG.warn("this master cannot {}, and will retry: {}", description, message);
                 }

@@ -36,6 +36,7 @@ import org.haarbiter.common.model.MasterAddresses;
 import org.haarbiter.common.model.NameSyntax;
 import org.haarbiter.common.model.PasswordTask;
 import org.haarbiter.common.model.text.EnumLabels;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.protocol.InitialTokenMessage;
 import org.haarbiter.common.protocol.JoinRequest;
 import org.haarbiter.common.protocol.JoinResponse;
@@ -582,7 +583,7 @@ public final class EnrollmentService {
         try {
             return future.get(COMMIT_TIMEOUT_SECONDS, TimeUnit.SECONDS);
         } catch (ExecutionException | TimeoutException e) {
-            throw new JoinRejectedException(503, "the Raft log is unavailable: " + e);
+            throw new JoinRejectedException(503, "the Raft log is unavailable: " + ErrorText.of(e));
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new JoinRejectedException(503, "this master is stopping");

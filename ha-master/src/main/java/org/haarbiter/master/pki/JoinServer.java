@@ -28,6 +28,7 @@ import org.haarbiter.common.join.JoinRoute;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MasterAddresses;
 import org.haarbiter.common.model.Roster;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.model.text.TextSanitizer;
 import org.haarbiter.common.protocol.FormatVersion;
 import org.haarbiter.common.protocol.JoinRequest;
@@ -98,7 +99,7 @@ public final class JoinServer implements AutoCloseable {
             listener.complete(new HttpListener(
                     "join", new InetSocketAddress(address.host(), address.port()), tls, CAPACITY, this::handle));
         } catch (IOException e) {
-            throw new IOException("cannot listen on the join address " + address + ": " + e.getMessage(), e);
+            throw new IOException("cannot listen on the join address " + address + ": " + ErrorText.of(e), e);
         }
     }
 

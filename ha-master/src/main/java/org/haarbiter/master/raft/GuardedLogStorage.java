@@ -10,6 +10,7 @@ import com.alipay.sofa.jraft.option.RaftOptions;
 import com.alipay.sofa.jraft.storage.impl.RocksDBLogStorage;
 import java.io.IOException;
 import java.util.List;
+import org.haarbiter.common.model.text.ErrorText;
 import org.jspecify.annotations.Nullable;
 
 /** The library's log storage, which reports the end of the log to a {@link LostEntryGuard}. */
@@ -49,7 +50,7 @@ final class GuardedLogStorage extends RocksDBLogStorage {
         try {
             snapshot = OfflineLog.snapshotMeta(directory);
         } catch (IOException e) {
-            return new RaftStartException("raft log: " + e.getMessage() + ". " + RaftStartException.DAMAGE_REMEDY, e);
+            return new RaftStartException("raft log: " + ErrorText.of(e) + ". " + RaftStartException.DAMAGE_REMEDY, e);
         }
         long lastIndex = getLastLogIndex();
         // The library checks only both ends. A master with a gap could be elected, and no leader would fill it.

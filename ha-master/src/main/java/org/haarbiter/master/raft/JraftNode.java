@@ -42,6 +42,7 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.protocol.EndpointsRequest;
 import org.haarbiter.common.protocol.EndpointsResponse;
@@ -213,7 +214,8 @@ public final class JraftNode implements ReplicatedLog {
                             if (failure == null) {
                                 emptyLogGuard.recordLastIndex(peer, response.getLastIndex());
                             } else {
-                                LOG.debug("master {} did not report its last log index: {}", peer, failure.toString());
+                                LOG.debug(
+                                        "master {} did not report its last log index: {}", peer, ErrorText.of(failure));
                             }
                         });
             }
@@ -386,7 +388,8 @@ public final class JraftNode implements ReplicatedLog {
             raftNode.apply(task);
         } catch (IllegalStateException e) {
             // Shutting down; the library has notified the proposal as well.
-            proposal.result().completeExceptionally(new NotLeaderException("this node is stopping: " + e, leader));
+            proposal.result()
+                    .completeExceptionally(new NotLeaderException("this node is stopping: " + ErrorText.of(e), leader));
         }
         return proposal.result();
     }
@@ -438,7 +441,7 @@ public final class JraftNode implements ReplicatedLog {
         try {
             raftNode.readIndex(ReadOnlyOption.ReadOnlySafe, new byte[0], closure);
         } catch (IllegalStateException e) {
-            future.completeExceptionally(new NotLeaderException("this node is stopping: " + e, leader));
+            future.completeExceptionally(new NotLeaderException("this node is stopping: " + ErrorText.of(e), leader));
         }
         return future;
     }
@@ -710,7 +713,7 @@ public final class JraftNode implements ReplicatedLog {
             try {
                 dataDir.close();
             } catch (IOException e) {
-                LOG.warn("the lock of {} was not released: {}", dataDir, e.toString());
+                LOG.warn("the lock of {} was not released: {}", dataDir, ErrorText.of(e));
             }
         }
     }

@@ -17,6 +17,7 @@ import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.concurrent.Executor;
 import java.util.function.Supplier;
+import org.haarbiter.common.model.text.ErrorText;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -101,7 +102,7 @@ final class LogStateMachine implements StateMachine {
                 state = serializer.get();
             } catch (Throwable e) {
                 done.run(new Status(RaftError.EINVAL, "cannot save the state: %s", e));
-                events.onFailure("raft log: cannot save the state as a snapshot: " + e, e);
+                events.onFailure("raft log: cannot save the state as a snapshot: " + ErrorText.of(e), e);
                 return;
             }
             Status status = Status.OK();
@@ -111,7 +112,7 @@ final class LogStateMachine implements StateMachine {
                     status = new Status(RaftError.EIO, "cannot add the state file to the snapshot");
                 }
             } catch (IOException e) {
-                LOG.error("cannot write a snapshot to {}", writer.getPath(), e);
+                LOG.error("cannot write a snapshot to {}: {}", writer.getPath(), ErrorText.of(e));
                 status = new Status(RaftError.EIO, "cannot write a snapshot: %s", e);
             }
             done.run(status);
@@ -158,7 +159,7 @@ final class LogStateMachine implements StateMachine {
         try {
             call.run();
         } catch (Throwable e) {
-            events.onFailure("raft log: the master failed while handling " + description + ": " + e, e);
+            events.onFailure("raft log: the master failed while handling " + description + ": " + ErrorText.of(e), e);
         }
     }
 
@@ -182,7 +183,7 @@ final class LogStateMachine implements StateMachine {
         Throwable cause = listenerFailure == null ? error : listenerFailure;
         events.onFailure(
                 "raft log: " + error.getType() + ": " + error.getStatus().getErrorMsg()
-                        + (listenerFailure == null ? "" : ": " + listenerFailure),
+                        + (listenerFailure == null ? "" : ": " + ErrorText.of(listenerFailure)),
                 cause);
     }
 

@@ -10,6 +10,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BiConsumer;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonThreads;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -56,7 +57,9 @@ final class LostEntryGuard implements AutoCloseable {
             this.file = new LastEntryFile(path);
         } catch (IOException e) {
             throw new RaftStartException(
-                    "raft log: " + path + " cannot be read (" + e + "). " + RaftStartException.DAMAGE_REMEDY, e);
+                    "raft log: " + path + " cannot be read (" + ErrorText.of(e) + "). "
+                            + RaftStartException.DAMAGE_REMEDY,
+                    e);
         }
         this.acknowledged = file.entry();
         this.onFailure = onFailure;
@@ -112,7 +115,7 @@ final class LostEntryGuard implements AutoCloseable {
             }
             return true;
         } catch (IOException e) {
-            onFailure.accept("raft log: the last acknowledged entry cannot be recorded: " + e, e);
+            onFailure.accept("raft log: the last acknowledged entry cannot be recorded: " + ErrorText.of(e), e);
             return false;
         }
     }
@@ -162,7 +165,7 @@ final class LostEntryGuard implements AutoCloseable {
             try {
                 file.close();
             } catch (IOException e) {
-                LOG.warn("the record of the last acknowledged entry was not closed: {}", e.toString());
+                LOG.warn("the record of the last acknowledged entry was not closed: {}", ErrorText.of(e));
             }
         }
     }

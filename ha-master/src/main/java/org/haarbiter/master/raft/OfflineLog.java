@@ -31,6 +31,7 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.protocol.LastIndexRequest;
 import org.haarbiter.common.protocol.LastIndexResponse;
 import org.jspecify.annotations.Nullable;
@@ -120,7 +121,7 @@ public final class OfflineLog implements AutoCloseable {
             socket.connect(new InetSocketAddress(master.host(), master.port()), CONNECT_TIMEOUT_MILLIS);
             return true;
         } catch (IOException e) {
-            LOG.debug("master {} is not running: {}", master, e.toString());
+            LOG.debug("master {} is not running: {}", master, ErrorText.of(e));
             return false;
         }
     }
@@ -135,7 +136,7 @@ public final class OfflineLog implements AutoCloseable {
                     .getLastIndex();
         } catch (CompletionException e) {
             throw new IOException(
-                    master + " accepts connections but does not report its log (" + e.getCause()
+                    master + " accepts connections but does not report its log (" + ErrorText.of(e.getCause())
                             + "). Stop the process there, or take that master out of the settings. Nothing was changed.",
                     e);
         }
@@ -171,7 +172,7 @@ public final class OfflineLog implements AutoCloseable {
         try (LastEntryFile file = new LastEntryFile(directory.lastEntry())) {
             return stored.compareTo(file.entry()) < 0 ? LostEntryGuard.describeLoss(stored, file.entry()) : null;
         } catch (IOException e) {
-            return "It is unknown whether this master's log has lost entries (" + e + ").";
+            return "It is unknown whether this master's log has lost entries (" + ErrorText.of(e) + ").";
         }
     }
 

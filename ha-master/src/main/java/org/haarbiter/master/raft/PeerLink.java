@@ -35,6 +35,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.protocol.FormatVersion;
 import org.haarbiter.common.protocol.GenerationRequest;
 import org.haarbiter.common.protocol.GenerationResponse;
@@ -374,7 +375,7 @@ final class PeerLink {
         connecting = false;
         if (!failureLogged) {
             failureLogged = true;
-            LOG.info("master {} is not connected: {} ({}); retrying", peer, reason, String.valueOf(cause));
+            LOG.info("master {} is not connected: {} ({}); retrying", peer, reason, ErrorText.of(cause));
         }
         connectLater();
     }
@@ -492,7 +493,7 @@ final class PeerLink {
                 ChannelHandlerContext context, SslHandshakeCompletionEvent handshake) {
             PeerTls tls = transport.settings().tls();
             return !handshake.isSuccess() || tls == null
-                    ? "the TLS handshake failed: " + handshake.cause()
+                    ? "the TLS handshake failed: " + ErrorText.of(handshake.cause())
                     : tls.problem(
                             context.pipeline().get(SslHandler.class).engine().getSession(), context.channel());
         }
@@ -522,7 +523,7 @@ final class PeerLink {
         @Override
         public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
             if (readyChannel == context.channel()) {
-                LOG.warn("the connection to master {} is closed: {}", peer, cause.toString());
+                LOG.warn("the connection to master {} is closed: {}", peer, ErrorText.of(cause));
             }
             context.close();
         }

@@ -8,6 +8,7 @@ import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.function.Function;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.text.ErrorText;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -49,7 +50,7 @@ public final class PeerProblemPoller {
                     LOG.debug(
                             "master {} did not report its problems; its last report stays: {}",
                             peer,
-                            failure.toString());
+                            ErrorText.of(failure));
                 }
             });
         }

@@ -7,6 +7,7 @@ import com.alipay.sofa.jraft.rpc.RpcRequests;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Function;
+import org.haarbiter.common.model.text.ErrorText;
 
 /** Handles one type of non-Raft request between masters. */
 final class PeerRequestProcessor<Q, A> implements RpcProcessor<Q> {
@@ -28,7 +29,7 @@ final class PeerRequestProcessor<Q, A> implements RpcProcessor<Q> {
             } else {
                 context.sendResponse(RpcRequests.ErrorResponse.newBuilder()
                         .setErrorCode(RaftError.EBUSY.getNumber())
-                        .setErrorMsg("request failed: " + failure)
+                        .setErrorMsg("request failed: " + ErrorText.of(failure))
                         .build());
             }
         });

@@ -40,6 +40,7 @@ import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.protocol.FormatVersion;
 import org.haarbiter.common.protocol.GenerationRequest;
 import org.haarbiter.common.ratelimit.ConnectionLimits;
@@ -131,7 +132,7 @@ final class PeerServer implements RpcServer {
             Throwable cause = bound.cause();
             String reason = cause instanceof BindException
                     ? "it is in use by another process, or is not an address of this machine"
-                    : String.valueOf(cause);
+                    : ErrorText.of(cause);
             throw new RaftStartException(
                     "cannot listen on this master's address " + settings.self() + ": " + reason
                             + "; stop the other process or correct the address",
@@ -339,7 +340,7 @@ final class PeerServer implements RpcServer {
                 LOG.debug("rejected a {} request from {}", frame.kind(), channel.remoteAddress(), e);
                 call.sendResponse(RpcRequests.ErrorResponse.newBuilder()
                         .setErrorCode(RaftError.EBUSY.getNumber())
-                        .setErrorMsg("request rejected: " + e)
+                        .setErrorMsg("request rejected: " + ErrorText.of(e))
                         .build());
             }
         }
@@ -357,13 +358,13 @@ final class PeerServer implements RpcServer {
         @Override
         public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
             if (cause instanceof RaftFrameDecoder.VersionMismatchException) {
-                logRejection(channel, String.valueOf(cause.getMessage()));
+                logRejection(channel, ErrorText.of(cause));
                 // Closing now could discard the reply, so the other master or the greeting timeout closes.
                 channel.writeAndFlush(RaftFrame.versionReply(FormatVersion.CURRENT));
                 return;
             }
             Throwable reason = cause.getCause() == null ? cause : cause.getCause();
-            logRejection(channel, reason.toString());
+            logRejection(channel, ErrorText.of(reason));
             context.close();
         }
 

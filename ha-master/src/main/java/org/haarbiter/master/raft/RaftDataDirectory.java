@@ -22,6 +22,7 @@ import java.util.Set;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.protocol.FormatVersion;
 import org.haarbiter.common.settings.OwnerOnlyFile;
 import org.jspecify.annotations.Nullable;
@@ -97,7 +98,7 @@ final class RaftDataDirectory implements AutoCloseable {
             OwnerOnlyFile.removeWorldAccess(path);
         } catch (IOException e) {
             throw new RaftStartException(
-                    "raft log: the data directory " + path + " cannot be created (" + e
+                    "raft log: the data directory " + path + " cannot be created (" + ErrorText.of(e)
                             + "); create it and make it writable for this user",
                     e);
         }
@@ -127,7 +128,7 @@ final class RaftDataDirectory implements AutoCloseable {
 
     private static RaftStartException unwritable(Path path, IOException cause) {
         return new RaftStartException(
-                "raft log: the data directory " + path + " cannot be written (" + cause
+                "raft log: the data directory " + path + " cannot be written (" + ErrorText.of(cause)
                         + "): the disk is full or read-only, or the files belong to another user; correct that and start again",
                 cause);
     }
@@ -147,7 +148,9 @@ final class RaftDataDirectory implements AutoCloseable {
             line = FORMAT_LINE.matcher(Files.readString(file));
         } catch (IOException e) {
             throw new RaftStartException(
-                    "raft log: " + file + " cannot be read (" + e + "); run the master as the user that owns it", e);
+                    "raft log: " + file + " cannot be read (" + ErrorText.of(e)
+                            + "); run the master as the user that owns it",
+                    e);
         }
         int found = line.lookingAt() ? Integer.parseInt(line.group(1)) : FormatVersion.NONE;
         if (found != FormatVersion.CURRENT) {
@@ -229,7 +232,7 @@ final class RaftDataDirectory implements AutoCloseable {
             probe();
             return null;
         } catch (IOException e) {
-            return "raft log: the disk of " + path + " is full or read-only (" + e
+            return "raft log: the disk of " + path + " is full or read-only (" + ErrorText.of(e)
                     + "); free space or mount it writable, and start the master again";
         }
     }
@@ -287,7 +290,7 @@ final class RaftDataDirectory implements AutoCloseable {
             return Files.exists(file) ? Long.parseLong(Files.readString(file).strip()) : 0;
         } catch (IOException | NumberFormatException e) {
             throw new RaftStartException(
-                    "raft log: " + file + " must hold a number (" + e
+                    "raft log: " + file + " must hold a number (" + ErrorText.of(e)
                             + "). Run 'ha-master reset' and add this master again.",
                     e);
         }
@@ -394,7 +397,8 @@ final class RaftDataDirectory implements AutoCloseable {
             NativeLibraryLoader.getInstance().loadLibrary(directory.toString());
         } catch (IOException | UnsatisfiedLinkError e) {
             throw new RaftStartException(
-                    "raft log: the storage library cannot be unpacked into and loaded from " + directory + " (" + e
+                    "raft log: the storage library cannot be unpacked into and loaded from " + directory + " ("
+                            + ErrorText.of(e)
                             + "): the disk is full, or mounted noexec; correct that, or specify a directory that contains librocksdbjni.so"
                             + " with -Djava.library.path",
                     e);

@@ -14,6 +14,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.stream.Stream;
 import java.util.zip.CRC32C;
+import org.haarbiter.common.model.text.ErrorText;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -70,7 +71,7 @@ final class WalRecovery {
             repairManifest(directory);
         } catch (IOException e) {
             throw new RaftStartException(
-                    "raft log: the files in " + directory + " cannot be checked (" + e
+                    "raft log: the files in " + directory + " cannot be checked (" + ErrorText.of(e)
                             + "). Check the disk and their permissions. " + RaftStartException.DAMAGE_REMEDY,
                     e);
         }

@@ -23,6 +23,7 @@ import org.haarbiter.common.api.CommandResult;
 import org.haarbiter.common.api.ReportView;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.model.text.TextSanitizer;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.time.Ticker;
@@ -371,9 +372,7 @@ public final class ReportScheduler implements AutoCloseable {
     private static String describe(Throwable failure) {
         StringBuilder text = new StringBuilder();
         for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
-            String message = cause.getMessage() == null
-                    ? cause.getClass().getSimpleName()
-                    : cause.getMessage().strip();
+            String message = ErrorText.of(cause).strip();
             if (!(cause instanceof ExecutionException) && text.indexOf(message) < 0) {
                 text.append(text.isEmpty() ? "" : ": ").append(message);
             }

@@ -37,6 +37,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
 import javax.net.ssl.SSLException;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.ratelimit.ConnectionLimits;
 import org.haarbiter.common.ratelimit.RateLimiter;
 import org.haarbiter.common.time.Ticker;
@@ -165,7 +166,7 @@ public final class SentinelServer implements AutoCloseable {
         if (failure != null) {
             close();
             throw new IOException(
-                    "sentinel: cannot listen on " + bindAddress + ": " + failure.getMessage()
+                    "sentinel: cannot listen on " + bindAddress + ": " + ErrorText.of(failure)
                             + " (must be an address of this machine and a free port)",
                     failure);
         }
@@ -449,18 +450,18 @@ public final class SentinelServer implements AutoCloseable {
                 recordProtocolError(
                         cause instanceof NotSslRecordException
                                 ? "the client does not use TLS, which sentinel-tls requires"
-                                : "TLS failed: " + cause.getMessage());
+                                : "TLS failed: " + ErrorText.of(cause));
                 context.close();
                 return;
             }
             if (error instanceof DecoderException) {
-                recordProtocolError(String.valueOf(error.getMessage()));
-                reject(String.valueOf(error.getMessage()));
+                recordProtocolError(ErrorText.of(error));
+                reject(ErrorText.of(error));
                 return;
             }
             // PrematureChannelClosureException: the client disconnected in the middle of a command.
             if (error instanceof IOException || error instanceof PrematureChannelClosureException) {
-                LOG.debug("sentinel: {}: {}", context.channel().remoteAddress(), error.toString());
+                LOG.debug("sentinel: {}: {}", context.channel().remoteAddress(), ErrorText.of(error));
             } else {
                 LOG.error(
                         "sentinel: {}: internal error; closing the connection",

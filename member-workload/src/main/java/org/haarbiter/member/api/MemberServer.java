@@ -36,6 +36,7 @@ import org.haarbiter.common.http.HttpListener.Request;
 import org.haarbiter.common.http.MetricsText;
 import org.haarbiter.common.logging.Logging;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.ratelimit.LogThrottle;
 import org.haarbiter.common.settings.SettingsException;
@@ -195,7 +196,7 @@ public final class MemberServer implements AutoCloseable {
             }
             reads.close();
             Stream.ofNullable(certificates).forEach(CertificateReloader::close);
-            throw new IOException("cannot listen on " + settings.listen() + ": " + e.getMessage(), e);
+            throw new IOException("cannot listen on " + settings.listen() + ": " + ErrorText.of(e), e);
         }
         var unused = prober.scheduleWithFixedDelay(readiness::probe, 0, 1, TimeUnit.SECONDS);
     }
@@ -314,7 +315,7 @@ public final class MemberServer implements AutoCloseable {
                         "{} {}: {}{}",
                         request.method(),
                         request.uri(),
-                        failure.getMessage(),
+                        ErrorText.of(failure),
                         suppressed == 0 ? "" : " (" + suppressed + " earlier failures were not logged)"));
     }
 

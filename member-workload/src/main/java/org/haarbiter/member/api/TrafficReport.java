@@ -13,6 +13,7 @@ import java.util.Locale;
 import java.util.concurrent.CompletionException;
 import java.util.stream.Collectors;
 import org.haarbiter.common.http.BoundedBody;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.member.ratelimit.RateLimits.CallerTraffic;
 import org.jspecify.annotations.Nullable;
 
@@ -42,7 +43,8 @@ public record TrafficReport(List<CallerTraffic> callers) {
                     .sendAsync(request.build(), info -> new BoundedBody(MAX_BYTES).withTimeout(TIMEOUT))
                     .join();
         } catch (CompletionException e) {
-            throw new IOException("cannot read the traffic report of " + instance + ": " + e.getCause(), e);
+            throw new IOException(
+                    "cannot read the traffic report of " + instance + ": " + ErrorText.of(e.getCause()), e);
         }
         if (response.statusCode() == 401) {
             throw new IOException(instance + " requires the token of one of its callers (use --token-file)");

@@ -5,6 +5,7 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.settings.Credentials;
 import org.haarbiter.common.settings.SettingsException;
 import org.haarbiter.common.tls.CaCertificates;
@@ -40,7 +41,7 @@ final class RedisClientConfigs {
         try {
             CaCertificates.keyStore(ca, STORE_TYPE).store(store, password);
         } catch (IOException | GeneralSecurityException e) {
-            throw new SettingsException("ca-file " + ca + " (must contain certificates in PEM): " + e.getMessage(), e);
+            throw new SettingsException("ca-file " + ca + " (must contain certificates in PEM): " + ErrorText.of(e), e);
         }
         return SslOptions.builder()
                 .trustStoreType(STORE_TYPE)

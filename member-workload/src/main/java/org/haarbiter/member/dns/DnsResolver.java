@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.settings.SettingsException;
 import org.xbill.DNS.ARecord;
 import org.xbill.DNS.DClass;
@@ -92,8 +93,8 @@ public final class DnsResolver {
                 lastFailure = new UnknownHostException(
                         describe(index) + " returned no address (" + Rcode.string(response.getRcode()) + ")");
             } catch (IOException e) {
-                lastFailure =
-                        new IOException(describe(index) + " did not respond (check 'dns' in the settings): " + e, e);
+                lastFailure = new IOException(
+                        describe(index) + " did not respond (check 'dns' in the settings): " + ErrorText.of(e), e);
             }
         }
         throw lastFailure == null ? new UnknownHostException(name) : lastFailure;

@@ -15,6 +15,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.settings.SettingsException;
 import org.haarbiter.member.core.Shard;
 import org.haarbiter.member.store.AuditCursor;
@@ -88,7 +89,7 @@ final class AuditCheckpoint {
             Files.write(temporary, contents, StandardOpenOption.DSYNC);
             Files.move(temporary, file, StandardCopyOption.ATOMIC_MOVE);
         } catch (IOException e) {
-            throw invalid("must be in a writable directory: " + e, e);
+            throw invalid("must be in a writable directory: " + ErrorText.of(e), e);
         }
     }
 
@@ -99,7 +100,7 @@ final class AuditCheckpoint {
             try {
                 Files.deleteIfExists(file);
             } catch (IOException e) {
-                throw invalid("must be in a writable directory: " + e, e);
+                throw invalid("must be in a writable directory: " + ErrorText.of(e), e);
             }
         }
         return result;

@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.member.jobs.ConsistencyAudit.Finding;
 import org.haarbiter.member.jobs.ConsistencyAudit.StaleMember;
 
@@ -60,7 +61,7 @@ public record AuditReport(
         }
 
         synchronized void addFailure(String dependency, Exception failure) {
-            unchecked.putIfAbsent(dependency, String.valueOf(failure.getMessage()));
+            unchecked.putIfAbsent(dependency, ErrorText.of(failure));
         }
 
         synchronized boolean isFull() {

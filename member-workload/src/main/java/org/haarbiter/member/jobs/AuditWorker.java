@@ -11,6 +11,7 @@ import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.ToLongFunction;
 import java.util.stream.Stream;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.member.core.Shard;
 import org.haarbiter.member.core.ShardException;
@@ -131,7 +132,7 @@ final class AuditWorker implements AutoCloseable {
         Shard shard = batch.shard;
         ROWS.inc(batch.rows);
         batch.findings.forEach(finding -> LOG.error("{}: the account is locked until 'member repair'", finding));
-        batch.failures.forEach((name, e) -> LOG.warn("the audit of {} skipped {}: {}", shard, name, e.getMessage()));
+        batch.failures.forEach((name, e) -> LOG.warn("the audit of {} skipped {}: {}", shard, name, ErrorText.of(e)));
         if (!batch.repaired.isEmpty() || !batch.stale.isEmpty()) {
             LOG.warn(
                     "the audit of {} repaired {} accounts, and {} stale members in derived stores",

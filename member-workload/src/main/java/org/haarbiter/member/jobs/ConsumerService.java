@@ -10,6 +10,7 @@ import org.haarbiter.common.http.HttpListener;
 import org.haarbiter.common.http.HttpListener.Reply;
 import org.haarbiter.common.http.MetricsText;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.member.derived.DerivedStore;
 import org.haarbiter.member.derived.DerivedStoreException;
 import org.haarbiter.member.derived.SearchCluster;
@@ -93,7 +94,7 @@ public final class ConsumerService implements AutoCloseable {
                             : new Reply(404, "text/plain", "not found (must be /metrics)\n"));
             closers.add(listener::close);
         } catch (IOException e) {
-            throw new IOException("cannot listen on " + address + ": " + e.getMessage(), e);
+            throw new IOException("cannot listen on " + address + ": " + ErrorText.of(e), e);
         }
     }
 

@@ -15,6 +15,7 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.Function;
 import java.util.function.ObjLongConsumer;
 import java.util.stream.Collectors;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.member.core.Bindings;
 import org.haarbiter.member.core.Shard;
@@ -164,7 +165,7 @@ public final class OutboxRelay implements AutoCloseable {
             } catch (InterruptedException e) {
                 return;
             } catch (RuntimeException e) {
-                LOG.info("cannot publish some changes; will retry: {}", e.getMessage());
+                LOG.info("cannot publish some changes; will retry: {}", ErrorText.of(e));
             }
         }
     }

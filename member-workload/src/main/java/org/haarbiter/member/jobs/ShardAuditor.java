@@ -10,6 +10,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.settings.SettingsException;
 import org.haarbiter.member.core.Shard;
@@ -66,7 +67,7 @@ public final class ShardAuditor {
             if (e.getCause() instanceof SettingsException cause) {
                 throw cause;
             }
-            throw new IllegalStateException("the audit failed: " + e.getCause(), e);
+            throw new IllegalStateException("the audit failed: " + ErrorText.of(e.getCause()), e);
         } finally {
             threads.shutdownNow();
         }

@@ -10,6 +10,7 @@ import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.DoubleSupplier;
 import java.util.stream.Collectors;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.member.core.Shard;
 import org.haarbiter.member.core.ShardException;
@@ -147,7 +148,7 @@ public final class StoreReconciler implements AutoCloseable {
                 LOG.info("{} is reconciled with group {} again", name, group);
             }
         } else if (!executor.isShutdown() && failingGroups.add(group)) {
-            LOG.warn("cannot reconcile {} with group {}; will retry: {}", name, group, failure.getMessage());
+            LOG.warn("cannot reconcile {} with group {}; will retry: {}", name, group, ErrorText.of(failure));
         }
     }
 

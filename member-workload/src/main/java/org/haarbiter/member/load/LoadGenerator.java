@@ -33,6 +33,7 @@ import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.HdrHistogram.Histogram;
 import org.HdrHistogram.SynchronizedHistogram;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.member.load.BindingPlanner.Write;
 import org.jspecify.annotations.Nullable;
@@ -273,7 +274,7 @@ public final class LoadGenerator {
         }
         IOException problem = writeFailure;
         if (problem != null) {
-            throw new IOException("the ledger " + ledger + " is incomplete: " + problem.getMessage(), problem);
+            throw new IOException("the ledger " + ledger + " is incomplete: " + ErrorText.of(problem), problem);
         }
         return summary(List.copyOf(entries));
     }
@@ -566,8 +567,6 @@ public final class LoadGenerator {
     private static String cause(Throwable failure) {
         Throwable cause =
                 failure instanceof CompletionException && failure.getCause() != null ? failure.getCause() : failure;
-        return cause instanceof HttpTimeoutException
-                ? "timeout"
-                : cause.getClass().getSimpleName();
+        return cause instanceof HttpTimeoutException ? "timeout" : ErrorText.of(cause);
     }
 }

@@ -15,6 +15,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.settings.SettingsException;
 import org.haarbiter.member.core.ShardException;
 import org.haarbiter.member.settings.MigrationSettings;
@@ -103,7 +104,7 @@ final class LegacyConnectionPool implements AutoCloseable {
                         rejectsData(e) || String.valueOf(e.getSQLState()).matches("(28|3D|42).*");
                 if (permanent || System.nanoTime() - deadline >= 0) {
                     Throwable reason = Objects.requireNonNullElse(e.getCause(), e);
-                    String message = reason.toString().split("\\R", 2)[0];
+                    String message = ErrorText.of(reason).split("\\R", 2)[0];
                     throw new ShardException(NAME, outcomeUnknown, "the legacy database: " + message, e);
                 }
                 LockSupport.parkNanos(RETRY_PAUSE_NANOS);

@@ -3,6 +3,7 @@ package org.haarbiter.member.migration;
 import io.prometheus.client.Gauge;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.member.core.ShardException;
 import org.haarbiter.member.migration.core.MigrationState;
@@ -71,7 +72,7 @@ final class MigrationStateTracker implements AutoCloseable {
             failing = false;
         } catch (ShardException | RuntimeException e) {
             if (!failing) {
-                LOG.warn("cannot confirm the migration's state; will retry: {}", e.getMessage());
+                LOG.warn("cannot confirm the migration's state; will retry: {}", ErrorText.of(e));
             }
             failing = true;
         }

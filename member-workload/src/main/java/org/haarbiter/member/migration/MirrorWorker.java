@@ -10,6 +10,7 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongConsumer;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.member.core.ShardException;
 import org.haarbiter.member.migration.core.LoggedRequest;
@@ -86,7 +87,7 @@ final class MirrorWorker implements AutoCloseable {
                 LOG.info("did not {}: {}", purpose, e.getMessage());
             } catch (ShardException | RuntimeException e) {
                 FAILURES.inc();
-                LOG.warn("cannot {}; will retry: {}", purpose, e.toString());
+                LOG.warn("cannot {}; will retry: {}", purpose, ErrorText.of(e));
             }
         };
         var unused = threads.scheduleWithFixedDelay(attempt, intervalMillis, intervalMillis, TimeUnit.MILLISECONDS);

@@ -5,6 +5,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.member.core.Account;
 import org.haarbiter.member.core.ShardException;
@@ -58,7 +59,7 @@ final class GroupMonitor implements AutoCloseable {
             // An instance that starts during an outage must still serve lookups.
             lockedAccounts.putIfAbsent(group, Set.of());
             if (!executor.isShutdown() && failingGroups.add(group)) {
-                LOG.warn("cannot poll group {}; will retry: {}", group, e.getMessage());
+                LOG.warn("cannot poll group {}; will retry: {}", group, ErrorText.of(e));
             }
         }
     }

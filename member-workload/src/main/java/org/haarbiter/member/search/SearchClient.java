@@ -17,6 +17,7 @@ import java.util.function.LongConsumer;
 import org.haarbiter.common.http.HttpClientException;
 import org.haarbiter.common.http.JsonHttpClient;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.ratelimit.LogThrottle;
 import org.haarbiter.member.breaker.Breaker;
 import org.haarbiter.member.core.Account;
@@ -122,7 +123,7 @@ public final class SearchClient {
             }
             return breaker.record(() -> send(node, query));
         } catch (IOException e) {
-            throw new DerivedStoreException("cannot resolve " + name.host() + ": " + e.getMessage(), e);
+            throw new DerivedStoreException("cannot resolve " + name.host() + ": " + ErrorText.of(e), e);
         } finally {
             slots.release();
         }

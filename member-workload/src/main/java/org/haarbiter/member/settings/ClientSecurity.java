@@ -3,6 +3,7 @@ package org.haarbiter.member.settings;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.settings.Credentials;
 import org.haarbiter.common.settings.SettingsSection;
 import org.haarbiter.common.tls.CaCertificates;
@@ -35,7 +36,7 @@ public record ClientSecurity(
             try {
                 section.check(CaCertificates.leafExpiry(ca) != null, caKey, ca, expected);
             } catch (IOException | GeneralSecurityException e) {
-                section.check(false, caKey, ca, expected + ": " + e.getMessage());
+                section.check(false, caKey, ca, expected + ": " + ErrorText.of(e));
             }
         }
         return ca;

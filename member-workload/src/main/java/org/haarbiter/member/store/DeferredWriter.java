@@ -10,6 +10,7 @@ import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Collectors;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.member.core.Shard;
 import org.haarbiter.member.core.ShardException;
@@ -66,7 +67,7 @@ final class DeferredWriter implements AutoCloseable {
             }
         } catch (ShardException | RuntimeException e) {
             // Keep the only writer thread alive.
-            LOG.info("cannot write {} deferred updates to group {}: {}", writes.size(), group, e.getMessage());
+            LOG.info("cannot write {} deferred updates to group {}: {}", writes.size(), group, ErrorText.of(e));
         }
     }
 

@@ -18,6 +18,7 @@ import java.util.stream.Stream;
 import javax.sql.DataSource;
 import org.haarbiter.client.HaDriver;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.settings.Credentials;
 import org.haarbiter.member.dns.DnsResolver;
 import org.haarbiter.member.settings.ClientSecurity;
@@ -159,7 +160,7 @@ final class GroupDataSource implements DataSource {
         try {
             properties = trustStore == null ? account : trustStore.withTrustStore(account);
         } catch (IOException e) {
-            throw new SQLException(String.valueOf(e.getMessage()), "08001", e);
+            throw new SQLException(ErrorText.of(e), "08001", e);
         }
         if (!routing.isEmpty()) {
             Properties routed = new Properties();
@@ -179,7 +180,7 @@ final class GroupDataSource implements DataSource {
             HostPort address = new HostPort(resolver.resolveAll(target.host()).get(0), target.port());
             return DriverManager.getConnection("jdbc:mysql://" + address + "/" + options, properties);
         } catch (IOException e) {
-            throw new SQLException("cannot resolve " + target.host() + ": " + e.getMessage(), "08001", e);
+            throw new SQLException("cannot resolve " + target.host() + ": " + ErrorText.of(e), "08001", e);
         }
     }
 

@@ -10,6 +10,7 @@ import java.util.Objects;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicBoolean;
 import javax.sql.DataSource;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.member.core.ShardException;
 import org.haarbiter.member.store.ShardSql.Work;
@@ -126,8 +127,7 @@ final class GroupPool {
             // The pool's exception does not give the cause.
             Throwable reason = e instanceof SQLTransientConnectionException ? source.lastFailure() : e.getCause();
             // The driver's messages span several lines.
-            String message =
-                    String.valueOf((reason == null ? e : reason).getMessage()).split("\\R", 2)[0];
+            String message = ErrorText.of(reason == null ? e : reason).split("\\R", 2)[0];
             throw new ShardException(name, committing && lost, "group " + name + ": " + message, e);
         }
     }

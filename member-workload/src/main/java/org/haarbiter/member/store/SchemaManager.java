@@ -11,6 +11,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.settings.SettingsException;
 import org.haarbiter.member.core.Shard;
@@ -132,7 +133,7 @@ public final class SchemaManager {
             if (e.getCause() instanceof SettingsException cause) {
                 throw cause;
             }
-            throw new IllegalStateException("cannot check or upgrade a schema: " + e.getCause(), e);
+            throw new IllegalStateException("cannot check or upgrade a schema: " + ErrorText.of(e.getCause()), e);
         } finally {
             futures.forEach(future -> future.cancel(false));
             threads.shutdown();

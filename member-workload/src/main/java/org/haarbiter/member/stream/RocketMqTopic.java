@@ -26,6 +26,7 @@ import org.apache.rocketmq.remoting.RPCHook;
 import org.apache.rocketmq.remoting.exception.RemotingException;
 import org.apache.rocketmq.remoting.netty.TlsSystemConfig;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.settings.Credentials;
 import org.haarbiter.member.breaker.Breaker;
 import org.haarbiter.member.derived.ChangeSink;
@@ -146,7 +147,7 @@ public final class RocketMqTopic implements ChangeSink, Topic, AutoCloseable {
                 cause = cause.getCause();
             }
             // The client's messages continue with links to web pages.
-            String message = String.valueOf(cause.getMessage()).split("\n", 2)[0];
+            String message = ErrorText.of(cause).split("\n", 2)[0];
             throw new DerivedStoreException("topic " + topic + ": " + operation + ": " + message, e);
         }
     }

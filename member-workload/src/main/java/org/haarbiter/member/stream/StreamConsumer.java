@@ -10,6 +10,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.LockSupport;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.member.derived.DerivedStore;
 import org.haarbiter.member.derived.DerivedStore.Progress;
@@ -136,7 +137,7 @@ public final class StreamConsumer implements AutoCloseable {
                 }
             } catch (DerivedStoreException | RuntimeException e) {
                 gaplessPartitions.clear();
-                String message = String.valueOf(e.getMessage());
+                String message = ErrorText.of(e);
                 if (!message.equals(lastError)) {
                     LOG.warn("{}: cannot consume: {}", name, message);
                     lastError = message;

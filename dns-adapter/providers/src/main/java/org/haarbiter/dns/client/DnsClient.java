@@ -11,6 +11,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.text.ErrorText;
 import org.jspecify.annotations.Nullable;
 import org.xbill.DNS.Address;
 import org.xbill.DNS.Flags;
@@ -140,7 +141,7 @@ public final class DnsClient {
             failure = "UDP port " + server.port() + " is unreachable: start the DNS server, or correct the address";
         } catch (IOException e) {
             kind = DnsReply.Kind.UNDELIVERED;
-            failure = "could not be sent: " + e.getMessage();
+            failure = "could not be sent: " + ErrorText.of(e);
         }
         List<DnsReply> result = new ArrayList<>();
         for (DnsReply reply : replies) {

@@ -17,6 +17,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import org.haarbiter.common.model.text.ErrorText;
 import org.jspecify.annotations.Nullable;
 import org.xbill.DNS.Message;
 
@@ -78,7 +79,7 @@ final class PipelinedTcpClient {
                         "TCP port " + server.getPort() + " is unreachable (" + e.getMessage()
                                 + "): start the DNS server, or open the port");
             } catch (IOException e) {
-                failure = new DnsReply(DnsReply.Kind.NO_RESPONSE, null, "the connection failed: " + e.getMessage());
+                failure = new DnsReply(DnsReply.Kind.NO_RESPONSE, null, "the connection failed: " + ErrorText.of(e));
             }
         }
         List<DnsReply> result = new ArrayList<>();

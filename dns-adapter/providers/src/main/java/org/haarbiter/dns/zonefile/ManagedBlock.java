@@ -9,6 +9,7 @@ import java.time.Clock;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeMap;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.dns.client.GroupRecords;
 import org.haarbiter.dns.client.GroupRecords.AddressRecords;
 import org.haarbiter.dns.client.GroupRecords.RecordKey;
@@ -68,7 +69,7 @@ final class ManagedBlock {
                     block.parseRecord(line);
                 }
             } catch (IOException | IllegalArgumentException e) {
-                throw new IOException("invalid line '" + line + "' in the managed block (" + e.getMessage() + ")", e);
+                throw new IOException("invalid line '" + line + "' in the managed block (" + ErrorText.of(e) + ")", e);
             }
         }
         return block;

@@ -23,6 +23,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.concurrent.locks.ReentrantLock;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.dns.zonefile.ZoneFileSettings.Format;
 import org.jspecify.annotations.Nullable;
 import org.xbill.DNS.Name;
@@ -233,13 +234,13 @@ final class ManagedFile {
     /** Describes the exception for an operator, without Java exception names. */
     String describe(IOException e) {
         if (e instanceof AccessDeniedException) {
-            return configuredPath + ": permission denied for " + e.getMessage()
+            return configuredPath + ": permission denied for " + ErrorText.of(e)
                     + " (ha-master's user must be able to write the file and its directory)";
         }
         if (e instanceof NoSuchFileException) {
             return configuredPath + ": its directory does not exist (create it, writable by ha-master's user)";
         }
-        return configuredPath + ": " + e.getMessage();
+        return configuredPath + ": " + ErrorText.of(e);
     }
 
     /** Checks whether the file can be written, without writing it. Returns the error, or null if none is found. */

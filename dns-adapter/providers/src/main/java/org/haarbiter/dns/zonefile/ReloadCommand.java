@@ -8,6 +8,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import org.haarbiter.common.model.text.ErrorText;
 import org.jspecify.annotations.Nullable;
 
 /** The command that makes the DNS server reload the file. Thread-safe; runs are serialized. */
@@ -55,7 +56,7 @@ final class ReloadCommand {
                     : description + " exited with code " + process.exitValue() + ": " + readExcerpt(output)
                             + " (run it as ha-master's user to see why)";
         } catch (IOException e) {
-            return description + " cannot be run: " + e.getMessage();
+            return description + " cannot be run: " + ErrorText.of(e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             return description + " was interrupted: this process is stopping";

@@ -37,6 +37,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.ratelimit.ConnectionLimits;
 import org.haarbiter.common.time.Ticker;
 import org.haarbiter.common.transport.HostNames;
@@ -171,7 +172,7 @@ public final class AuthoritativeServer implements AutoCloseable {
         LOG.info(
                 "dns server: {} ({}, {} threads)",
                 settings,
-                epoll ? "epoll" : "without epoll: " + Epoll.unavailabilityCause(),
+                epoll ? "epoll" : "without epoll: " + ErrorText.of(Epoll.unavailabilityCause()),
                 settings.threads());
     }
 
@@ -226,7 +227,7 @@ public final class AuthoritativeServer implements AutoCloseable {
             throw new IOException(
                     "dns server: cannot listen on " + transport + " "
                             + address.getAddress().getHostAddress() + " port "
-                            + address.getPort() + ": " + future.cause().getMessage()
+                            + address.getPort() + ": " + ErrorText.of(future.cause())
                             + " (must be a local address and a free port; a port below 1024 needs"
                             + " CAP_NET_BIND_SERVICE)",
                     future.cause());

@@ -22,6 +22,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.text.ErrorText;
 import org.jspecify.annotations.Nullable;
 import org.xbill.DNS.Address;
 import org.xbill.DNS.DClass;
@@ -145,7 +146,8 @@ final class NotifySender {
                     .awaitUninterruptibly();
             if (!bound.isSuccess()) {
                 throw new IOException(
-                        "cannot send NOTIFY messages from " + source + ": " + bound.cause(), bound.cause());
+                        "cannot send NOTIFY messages from " + source + ": " + ErrorText.of(bound.cause()),
+                        bound.cause());
             }
             channels.put(ipv6, bound.channel());
         }
@@ -217,7 +219,8 @@ final class NotifySender {
                         metrics.sendFailures.increment();
                         warnings.warn(
                                 DnsWarningLog.Kind.NOTIFY,
-                                () -> "cannot send a NOTIFY to " + secondary.address + ": " + future.cause());
+                                () -> "cannot send a NOTIFY to " + secondary.address + ": "
+                                        + ErrorText.of(future.cause()));
                     }
                 });
         metrics.notifiesSent.increment();
@@ -320,7 +323,7 @@ final class NotifySender {
                         metrics.malformed.increment();
                         warnings.warn(
                                 DnsWarningLog.Kind.MALFORMED,
-                                () -> "malformed NOTIFY reply from " + secondary.address + ": " + e.getMessage());
+                                () -> "malformed NOTIFY reply from " + secondary.address + ": " + ErrorText.of(e));
                     }
                     return;
                 }
@@ -331,7 +334,7 @@ final class NotifySender {
         public void exceptionCaught(ChannelHandlerContext context, Throwable error) {
             // Typically ICMP port unreachable; the retry timer resends the NOTIFY.
             metrics.sendFailures.increment();
-            warnings.warn(DnsWarningLog.Kind.NOTIFY, () -> "NOTIFY socket error: " + error);
+            warnings.warn(DnsWarningLog.Kind.NOTIFY, () -> "NOTIFY socket error: " + ErrorText.of(error));
         }
     }
 }

@@ -6,6 +6,7 @@ import java.nio.file.Path;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.nio.file.attribute.FileTime;
 import java.util.function.Consumer;
+import org.haarbiter.common.model.text.ErrorText;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -72,7 +73,7 @@ final class RegionsFile {
             failure = "";
             LOG.info("regions file {}: reloaded, {} address ranges", file, table.rangeCount());
         } catch (IOException e) {
-            String message = String.valueOf(e.getMessage());
+            String message = ErrorText.of(e);
             if (!message.equals(failure)) {
                 LOG.warn("{}\nThe previously loaded regions remain in effect", message);
             }
@@ -90,7 +91,7 @@ final class RegionsFile {
             BasicFileAttributes attributes = Files.readAttributes(file, BasicFileAttributes.class);
             return new Version(attributes.lastModifiedTime(), attributes.size(), attributes.fileKey());
         } catch (IOException e) {
-            throw new IOException("regions-file: " + file + ": cannot be read: " + e, e);
+            throw new IOException("regions-file: " + file + ": cannot be read: " + ErrorText.of(e), e);
         }
     }
 
@@ -104,7 +105,7 @@ final class RegionsFile {
         } catch (IllegalArgumentException e) {
             throw new IOException("regions-file: " + file + ": " + e.getMessage(), e);
         } catch (IOException e) {
-            throw new IOException("regions-file: " + file + ": cannot be read as UTF-8: " + e, e);
+            throw new IOException("regions-file: " + file + ": cannot be read as UTF-8: " + ErrorText.of(e), e);
         }
     }
 }

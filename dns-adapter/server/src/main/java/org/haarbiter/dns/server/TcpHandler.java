@@ -11,6 +11,7 @@ import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.util.Arrays;
 import java.util.concurrent.TimeUnit;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.time.Ticker;
 import org.jspecify.annotations.Nullable;
 
@@ -179,7 +180,7 @@ final class TcpHandler extends SimpleChannelInboundHandler<ByteBuf> {
                 throw new IOException(client + " read nothing for " + SEND_TIMEOUT_SECONDS + " s; closed");
             }
             if (future.isDone() && !future.isSuccess()) {
-                throw new IOException("cannot send to " + client + ": " + future.cause(), future.cause());
+                throw new IOException("cannot send to " + client + ": " + ErrorText.of(future.cause()), future.cause());
             }
         }
 

@@ -16,6 +16,7 @@ import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.dns.client.DnsNameSyntax;
 import org.jspecify.annotations.Nullable;
 import org.xbill.DNS.DClass;
@@ -338,7 +339,7 @@ final class TransferHandler implements AutoCloseable {
                 warnings.warn(
                         DnsWarningLog.Kind.FAILED_TRANSFER,
                         () -> "transfer of " + name + " to " + client + " failed after " + writer.sentBytes()
-                                + " bytes: " + e.getMessage());
+                                + " bytes: " + ErrorText.of(e));
             }
             return false;
         });

@@ -7,6 +7,7 @@ import io.netty.channel.socket.DatagramPacket;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.util.Arrays;
+import org.haarbiter.common.model.text.ErrorText;
 
 /** Handles UDP queries on one thread. Responses to a batch of datagrams are flushed together. */
 final class UdpHandler extends ChannelInboundHandlerAdapter {
@@ -99,7 +100,7 @@ final class UdpHandler extends ChannelInboundHandlerAdapter {
             server.warnings()
                     .warn(
                             DnsWarningLog.Kind.SEND_FAILURE,
-                            () -> "UDP at " + context.channel().localAddress() + ": " + error);
+                            () -> "UDP at " + context.channel().localAddress() + ": " + ErrorText.of(error));
         } else {
             server.metrics().internalErrors.increment();
             server.warnings().internalError("UDP at " + context.channel().localAddress(), error);

@@ -18,6 +18,7 @@ import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonThreads;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -165,9 +166,9 @@ public final class DiskCanary implements AutoCloseable {
             } catch (FileAlreadyExistsException e) {
                 LOG.debug("{} was created concurrently by another process", file);
             } catch (AccessDeniedException | NoSuchFileException e) {
-                unavailable = notMonitoredProblem(e.toString());
+                unavailable = notMonitoredProblem(ErrorText.of(e));
             } catch (IOException e) {
-                String error = "the disk of " + directory + " failed a write of 4 KiB: " + e.getMessage();
+                String error = "the disk of " + directory + " failed a write of 4 KiB: " + ErrorText.of(e);
                 // The disk may have failed before this agent started.
                 if (DiskErrors.isFailedDisk(e) && (everSucceeded || !DiskErrors.isCausedBySandbox(e, directory))) {
                     failedDisk = new DiskFailure(DiskFailure.Kind.FAILED, error);
@@ -176,7 +177,7 @@ public final class DiskCanary implements AutoCloseable {
                     writeError = error;
                 } else {
                     writeError = null;
-                    unavailable = notMonitoredProblem(String.valueOf(e.getMessage()));
+                    unavailable = notMonitoredProblem(ErrorText.of(e));
                 }
             }
             failedWrites = failedDisk == null ? 0 : Math.min(FAILED_DISK_WRITES, failedWrites + 1);

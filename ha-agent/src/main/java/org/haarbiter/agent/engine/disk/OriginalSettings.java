@@ -7,6 +7,7 @@ import java.util.Map;
 import java.util.NavigableMap;
 import java.util.TreeMap;
 import org.haarbiter.agent.engine.EngineException;
+import org.haarbiter.common.model.text.ErrorText;
 
 /**
  * The values that a server's settings had before the agent changed them, in a file that only the agent's user can read. Every write
@@ -66,6 +67,6 @@ public final class OriginalSettings {
 
     private EngineException failure(String verb, Exception cause) {
         return new EngineException(
-                "cannot " + verb + " the server's original settings in " + file + ": " + cause, cause);
+                "cannot " + verb + " the server's original settings in " + file + ": " + ErrorText.of(cause), cause);
     }
 }

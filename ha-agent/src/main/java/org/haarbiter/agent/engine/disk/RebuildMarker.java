@@ -13,6 +13,7 @@ import org.haarbiter.common.model.DataValidity;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.text.ErrorText;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -68,7 +69,7 @@ public final class RebuildMarker {
             return null;
         } catch (IOException e) {
             // Fail safe: treat an unreadable marker as present.
-            LOG.error("cannot read {}, so the server's data is treated as incomplete: {}", file, e.toString());
+            LOG.error("cannot read {}, so the server's data is treated as incomplete: {}", file, ErrorText.of(e));
             return new Content("?", "?", "");
         }
     }

@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.haarbiter.agent.engine.EngineException;
+import org.haarbiter.common.model.text.ErrorText;
 
 /** The file in which MySQL keeps its {@code server_uuid}. */
 public final class ServerUuidFile {
@@ -28,7 +29,7 @@ public final class ServerUuidFile {
             DurableFiles.delete(file);
         } catch (IOException e) {
             throw new EngineException(
-                    "cannot delete " + file + ", so the server would reuse GTIDs (" + e
+                    "cannot delete " + file + ", so the server would reuse GTIDs (" + ErrorText.of(e)
                             + "): let the agent write to the data directory, or delete the file manually",
                     e);
         }

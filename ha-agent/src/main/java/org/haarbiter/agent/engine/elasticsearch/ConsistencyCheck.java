@@ -17,6 +17,7 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.IndexNames;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonThreads;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -170,7 +171,7 @@ final class ConsistencyCheck {
                 error = String.valueOf(e.getMessage());
             } catch (RuntimeException e) {
                 LOG.error("internal error in the agent while comparing with {}", primary, e);
-                error = "internal error in the agent: " + e;
+                error = "internal error in the agent: " + ErrorText.of(e);
             }
             report(error);
             LockSupport.parkNanos(passed && !lastRoundDiffered ? INTERVAL_NANOS : RETRY_NANOS);

@@ -34,6 +34,7 @@ import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ReplicationStatus;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ServerStatus;
+import org.haarbiter.common.model.text.ErrorText;
 import org.jspecify.annotations.Nullable;
 
 /** Probes a node and, if it is the elected node, its cluster. One thread probes; any thread may read the results. */
@@ -291,7 +292,7 @@ final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodePro
             housekeeper.stopComparison();
             exitHandler.watch(process);
         } catch (IOException e) {
-            throw lockedOut("cannot identify the node's process: " + e.getMessage());
+            throw lockedOut("cannot identify the node's process: " + ErrorText.of(e));
         }
     }
 

@@ -1,7 +1,7 @@
 package org.haarbiter.agent.engine.inspect;
 
 import java.net.UnknownHostException;
-import java.util.Objects;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.model.text.TextSanitizer;
 import org.jspecify.annotations.Nullable;
 
@@ -29,11 +29,7 @@ public final class InspectionException extends Exception {
     /** The exception for a connection that could not be opened. */
     public static InspectionException unreachable(Exception cause) {
         return new InspectionException(
-                Kind.UNREACHABLE,
-                cause instanceof UnknownHostException
-                        ? "unknown host"
-                        : Objects.requireNonNullElse(cause.getMessage(), cause.toString()),
-                cause);
+                Kind.UNREACHABLE, cause instanceof UnknownHostException ? "unknown host" : ErrorText.of(cause), cause);
     }
 
     public Kind kind() {

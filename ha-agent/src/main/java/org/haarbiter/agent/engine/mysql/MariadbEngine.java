@@ -59,6 +59,7 @@ import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.position.MariadbGtidSet;
 import org.haarbiter.common.model.position.Position;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.ratelimit.ConnectionLimits;
 import org.haarbiter.common.tls.TlsContext;
 import org.haarbiter.common.tls.TlsSettings;
@@ -568,7 +569,7 @@ public final class MariadbEngine extends SqlEngine {
                     ? null
                     : "crash recovery cannot undo DDL, XA or a write to a non-transactional table";
         } catch (IOException e) {
-            return "the binary log cannot be read (" + e + ")";
+            return "the binary log cannot be read (" + ErrorText.of(e) + ")";
         }
     }
 

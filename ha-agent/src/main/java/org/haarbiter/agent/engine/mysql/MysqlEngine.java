@@ -44,6 +44,7 @@ import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.position.MysqlGtidSet;
 import org.haarbiter.common.model.position.Position;
+import org.haarbiter.common.model.text.ErrorText;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -297,7 +298,7 @@ public final class MysqlEngine extends SqlEngine {
                 LOG.info(
                         "{} cannot log in to this server ({}): the first replica may take longer to connect",
                         user,
-                        e.getMessage());
+                        ErrorText.of(e));
             }
         }
     }

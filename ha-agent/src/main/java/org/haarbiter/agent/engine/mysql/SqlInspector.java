@@ -33,6 +33,7 @@ import org.haarbiter.agent.engine.mysql.replication.UnmanagedChannels;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.settings.Credentials;
 import org.jspecify.annotations.Nullable;
 
@@ -178,7 +179,9 @@ public record SqlInspector(Credentials account, @Nullable Path ca, boolean maria
             throw InspectionException.unreachable(e);
         } catch (IllegalArgumentException | IndexOutOfBoundsException e) {
             throw new InspectionException(
-                    InspectionException.Kind.UNREACHABLE, "unexpected response (is it a proxy?): " + e, e);
+                    InspectionException.Kind.UNREACHABLE,
+                    "unexpected response (is it a proxy?): " + ErrorText.of(e),
+                    e);
         }
     }
 

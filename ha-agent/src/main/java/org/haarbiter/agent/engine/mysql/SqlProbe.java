@@ -20,6 +20,7 @@ import org.haarbiter.agent.process.SqlProcessLocator;
 import org.haarbiter.agent.process.WatchedProcess;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ServerStatus;
+import org.haarbiter.common.model.text.ErrorText;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -136,7 +137,7 @@ final class SqlProbe implements ServerProbe<ServerProcess> {
                                             + ": start the server, or check the socket setting"
                                     : e.getMessage() + ": start the server");
         } catch (IOException e) {
-            throw ProbeException.unreachable(String.valueOf(e.getMessage()));
+            throw ProbeException.unreachable(ErrorText.of(e));
         }
     }
 
@@ -187,7 +188,7 @@ final class SqlProbe implements ServerProbe<ServerProcess> {
             return true;
         } catch (IOException e) {
             disconnect();
-            throw ProbeException.rejected(ServerState.UNKNOWN, String.valueOf(e.getMessage()));
+            throw ProbeException.rejected(ServerState.UNKNOWN, ErrorText.of(e));
         }
     }
 
@@ -197,7 +198,7 @@ final class SqlProbe implements ServerProbe<ServerProcess> {
         } catch (MysqlException e) {
             throw toProbeException(e);
         } catch (IOException e) {
-            throw ProbeException.loginRejected(ServerState.UNKNOWN, String.valueOf(e.getMessage()));
+            throw ProbeException.loginRejected(ServerState.UNKNOWN, ErrorText.of(e));
         }
     }
 

@@ -14,6 +14,7 @@ import org.haarbiter.agent.engine.disk.StateFile;
 import org.haarbiter.common.model.PriorPosition;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.common.model.position.ReplicationProtocol;
+import org.haarbiter.common.model.text.ErrorText;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -190,7 +191,7 @@ final class AofRollbackDetector {
             LOG.warn(
                     "Cannot list {}, so a restored append-only file is detected only if it is smaller: {}",
                     directory,
-                    e.toString());
+                    ErrorText.of(e));
             return UNKNOWN;
         }
     }
@@ -223,7 +224,7 @@ final class AofRollbackDetector {
             saveFailed = false;
         } catch (IOException e) {
             if (!saveFailed) {
-                LOG.warn("Cannot write {}, so a restored append-only file may go unnoticed: {}", file, e.toString());
+                LOG.warn("Cannot write {}, so a restored append-only file may go unnoticed: {}", file, ErrorText.of(e));
             }
             saveFailed = true;
         }
@@ -288,7 +289,7 @@ final class AofRollbackDetector {
                                     values.number("prior-slack"),
                                     values.flag("prior-rolled-back")));
         } catch (IOException | IllegalArgumentException e) {
-            LOG.warn("Cannot read {}, so a restored append-only file may go unnoticed: {}", file, e.toString());
+            LOG.warn("Cannot read {}, so a restored append-only file may go unnoticed: {}", file, ErrorText.of(e));
             return null;
         }
     }

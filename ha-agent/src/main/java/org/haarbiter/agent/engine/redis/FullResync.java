@@ -7,6 +7,7 @@ import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.ProgressListener;
 import org.haarbiter.agent.engine.disk.RebuildMarker;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.settings.Credentials;
 import org.jspecify.annotations.Nullable;
 
@@ -52,7 +53,9 @@ final class FullResync {
             marker.remove();
         } catch (IOException e) {
             throw new EngineException(
-                    operation + ": the full resync is complete, but the rebuild marker cannot be removed: " + e, e);
+                    operation + ": the full resync is complete, but the rebuild marker cannot be removed: "
+                            + ErrorText.of(e),
+                    e);
         }
     }
 
@@ -63,7 +66,7 @@ final class FullResync {
             throw new EngineException(
                     operation
                             + ": cannot write the rebuild marker, so the rebuild was not started; the data is unchanged: "
-                            + e,
+                            + ErrorText.of(e),
                     e);
         }
     }

@@ -13,6 +13,7 @@ import java.net.Socket;
 import java.util.ArrayList;
 import java.util.List;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.text.ErrorText;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -58,7 +59,7 @@ final class IdleSource implements AutoCloseable {
             }
         } catch (IOException e) {
             if (!listener.isClosed()) {
-                LOG.warn("the idle source cannot accept connections: {}", e.getMessage());
+                LOG.warn("the idle source cannot accept connections: {}", ErrorText.of(e));
             }
         }
     }
@@ -81,7 +82,7 @@ final class IdleSource implements AutoCloseable {
                 readLine(in);
             }
         } catch (IOException e) {
-            LOG.debug("a connection to the idle source ended: {}", e.getMessage());
+            LOG.debug("a connection to the idle source ended: {}", ErrorText.of(e));
         }
     }
 
@@ -121,7 +122,7 @@ final class IdleSource implements AutoCloseable {
         try {
             listener.close();
         } catch (IOException e) {
-            LOG.warn("cannot close the idle source: {}", e.getMessage());
+            LOG.warn("cannot close the idle source: {}", ErrorText.of(e));
         }
     }
 }

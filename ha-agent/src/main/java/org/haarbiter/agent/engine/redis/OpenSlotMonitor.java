@@ -17,6 +17,7 @@ import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ShardStatus;
+import org.haarbiter.common.model.text.ErrorText;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -136,7 +137,7 @@ final class OpenSlotMonitor {
         try (InputStream in = Files.newInputStream(path)) {
             return new String(in.readNBytes(MAX_FILE_BYTES), StandardCharsets.ISO_8859_1);
         } catch (IOException e) {
-            LOG.debug("{} cannot be read, so the leader waits for the other primaries: {}", path, e.toString());
+            LOG.debug("{} cannot be read, so the leader waits for the other primaries: {}", path, ErrorText.of(e));
             return "";
         }
     }

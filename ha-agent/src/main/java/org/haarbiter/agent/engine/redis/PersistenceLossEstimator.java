@@ -6,6 +6,7 @@ import java.util.Map;
 import java.util.function.Supplier;
 import org.haarbiter.agent.engine.disk.StateFile;
 import org.haarbiter.common.model.PriorPosition;
+import org.haarbiter.common.model.text.ErrorText;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -73,7 +74,7 @@ final class PersistenceLossEstimator {
                             values.flag("caught-up"));
         } catch (IOException e) {
             // An unknown state is safe: at worst an operator has to decide.
-            LOG.warn("cannot read {}, so the data loss from a server restart is unknown: {}", file, e.toString());
+            LOG.warn("cannot read {}, so the data loss from a server restart is unknown: {}", file, ErrorText.of(e));
             return null;
         }
     }
@@ -179,7 +180,10 @@ final class PersistenceLossEstimator {
                     current.caughtUp()));
             saved = current;
         } catch (IOException e) {
-            LOG.warn("cannot write {}, so the data loss from a server restart will be unknown: {}", file, e.toString());
+            LOG.warn(
+                    "cannot write {}, so the data loss from a server restart will be unknown: {}",
+                    file,
+                    ErrorText.of(e));
         }
     }
 }

@@ -21,6 +21,7 @@ import org.haarbiter.agent.engine.ErrantTransactions;
 import org.haarbiter.agent.engine.disk.DurableFiles;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.common.model.position.ReplicationProtocol;
+import org.haarbiter.common.model.text.ErrorText;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -92,7 +93,7 @@ final class RdbExporter {
             return new ErrantTransactions(
                     file, errantTransactions.toString(), errantTransactions.transactions(), Files.size(file));
         } catch (IOException e) {
-            throw new EngineException(OPERATION + " to " + directory + ": " + e, e);
+            throw new EngineException(OPERATION + " to " + directory + ": " + ErrorText.of(e), e);
         } finally {
             discard(partFile);
         }
@@ -121,7 +122,8 @@ final class RdbExporter {
         try {
             Files.deleteIfExists(partFile);
         } catch (IOException e) {
-            org.slf4j.LoggerFactory.getLogger(RdbExporter.class).warn("cannot delete {}: {}", partFile, e.toString());
+            org.slf4j.LoggerFactory.getLogger(RdbExporter.class)
+                    .warn("cannot delete {}: {}", partFile, ErrorText.of(e));
         }
     }
 

@@ -9,6 +9,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.text.ErrorText;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -104,8 +105,8 @@ final class RedisClusterFence {
         } catch (IOException e) {
             return Problem.critical(
                     ProblemCode.REDIS_CONFIG_UNREADABLE,
-                    "The agent cannot read " + file + " (" + e + "), so it cannot verify that the file has " + lines
-                            + ".",
+                    "The agent cannot read " + file + " (" + ErrorText.of(e)
+                            + "), so it cannot verify that the file has " + lines + ".",
                     "Let the agent's user read the file, or run the agent as the server's user.");
         }
     }

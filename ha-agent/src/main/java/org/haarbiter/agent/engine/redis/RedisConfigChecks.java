@@ -1,7 +1,6 @@
 package org.haarbiter.agent.engine.redis;
 
 import java.io.IOException;
-import java.nio.file.AccessDeniedException;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.time.Instant;
@@ -21,6 +20,7 @@ import org.haarbiter.agent.process.FilePermissions;
 import org.haarbiter.common.model.ConfigSnapshot;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.text.ErrorText;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -186,7 +186,7 @@ final class RedisConfigChecks {
             failures.add(subject + ": " + e.getMessage());
         } catch (RuntimeException e) {
             LOG.warn("checking {} failed", subject, e);
-            failures.add(subject + ": " + e);
+            failures.add(subject + ": " + ErrorText.of(e));
         }
     }
 
@@ -451,15 +451,11 @@ final class RedisConfigChecks {
         } catch (IOException e) {
             found.add(Problem.warning(
                     ProblemCode.REDIS_CONFIG_UNREADABLE,
-                    "The agent cannot read " + file + " (" + reason(e)
+                    "The agent cannot read " + file + " (" + ErrorText.of(e)
                             + "), so it cannot verify that the file has the line " + directive + ".",
                     "Let the agent's user read the file, or run the agent as the server's user."));
             return null;
         }
-    }
-
-    private static String reason(IOException e) {
-        return e instanceof AccessDeniedException ? "permission denied" : String.valueOf(e.getMessage());
     }
 
     /**
@@ -512,7 +508,7 @@ final class RedisConfigChecks {
                                 + " or set replication-credentials-file in the agent's settings."));
             }
         } catch (IOException e) {
-            throw RedisException.lost(String.valueOf(e.getMessage()));
+            throw RedisException.lost(ErrorText.of(e));
         }
     }
 

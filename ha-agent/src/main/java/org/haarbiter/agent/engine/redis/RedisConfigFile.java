@@ -12,6 +12,7 @@ import java.util.stream.Collectors;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerVersion;
+import org.haarbiter.common.model.text.ErrorText;
 import org.jspecify.annotations.Nullable;
 
 /** The settings that a Redis server starts with, from its configuration file and included files. Not thread-safe. */
@@ -169,7 +170,7 @@ final class RedisConfigFile {
         if (aclFileError != null) {
             found.add(Problem.info(
                     ProblemCode.REDIS_CONFIG_UNREADABLE,
-                    "The agent cannot read the aclfile (" + aclFileError
+                    "The agent cannot read the aclfile (" + ErrorText.of(aclFileError)
                             + "), so it cannot verify that a restart keeps the accounts.",
                     "Let the agent's user read the file."));
             return;

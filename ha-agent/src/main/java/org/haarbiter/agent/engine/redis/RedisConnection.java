@@ -8,6 +8,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.haarbiter.agent.engine.GracePeriod;
+import org.haarbiter.common.model.text.ErrorText;
 import org.jspecify.annotations.Nullable;
 import redis.clients.jedis.Connection;
 import redis.clients.jedis.exceptions.JedisConnectionException;
@@ -75,7 +76,7 @@ final class RedisConnection implements AutoCloseable {
         try {
             return socket.certificateExpiry();
         } catch (IOException e) {
-            throw RedisException.lost(e.toString());
+            throw RedisException.lost(ErrorText.of(e));
         }
     }
 
@@ -173,10 +174,10 @@ final class RedisConnection implements AutoCloseable {
             } catch (JedisConnectionException e) {
                 throw connectionLost(e);
             } catch (IOException e) {
-                throw RedisException.lost(String.valueOf(e.getMessage()));
+                throw RedisException.lost(ErrorText.of(e));
             } catch (IllegalArgumentException | IndexOutOfBoundsException | ClassCastException e) {
                 // Jedis does not validate replies from a peer that is not Redis.
-                throw RedisException.lost("cannot parse the server's response: " + e);
+                throw RedisException.lost("cannot parse the server's response: " + ErrorText.of(e));
             }
             String[] command = outstanding.removeFirst();
             if (!(responses.get(responses.size() - 1) instanceof JedisDataException)) {
@@ -284,8 +285,7 @@ final class RedisConnection implements AutoCloseable {
     }
 
     private static RedisException connectionLost(JedisConnectionException e) {
-        Throwable cause = e.getCause();
-        return RedisException.lost(String.valueOf(cause == null ? e.getMessage() : cause.getMessage()));
+        return RedisException.lost(ErrorText.of(e.getCause() == null ? e : e.getCause()));
     }
 
     @Override

@@ -7,6 +7,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import javax.net.ssl.SSLContext;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.tls.TlsContext;
 import org.haarbiter.common.tls.TlsSettings;
 import org.haarbiter.common.transport.AddressCache;
@@ -126,7 +127,7 @@ final class RedisConnections {
         try {
             connection = connect(deadlineNanos);
         } catch (IOException e) {
-            throw RedisException.lost("cannot connect to " + settings.address() + ": " + e.getMessage());
+            throw RedisException.lost("cannot connect to " + settings.address() + ": " + ErrorText.of(e));
         }
         try {
             connection.login(deadlineNanos);
@@ -164,6 +165,6 @@ final class RedisConnections {
     }
 
     void onCloseFailed(IOException e) {
-        LOG.debug("closing a connection to {}: {}", settings.address(), e.toString());
+        LOG.debug("closing a connection to {}: {}", settings.address(), ErrorText.of(e));
     }
 }

@@ -24,6 +24,7 @@ import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerChange;
 import org.haarbiter.common.model.ServerVersion;
 import org.haarbiter.common.model.position.ReplicationProtocol;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.model.text.TextSanitizer;
 import org.haarbiter.common.settings.Credentials;
 import org.jspecify.annotations.Nullable;
@@ -205,7 +206,8 @@ public record RedisInspector(Credentials account, @Nullable SSLContext tls, Dura
         } catch (IOException e) {
             throw InspectionException.unreachable(e);
         } catch (IllegalArgumentException e) {
-            throw new InspectionException(InspectionException.Kind.UNREACHABLE, "unexpected response: " + e, e);
+            throw new InspectionException(
+                    InspectionException.Kind.UNREACHABLE, "unexpected response: " + ErrorText.of(e), e);
         }
     }
 

@@ -18,6 +18,7 @@ import org.haarbiter.agent.process.ExitHandler;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.common.model.position.ReplicationProtocol;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.settings.Credentials;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -261,7 +262,7 @@ final class RedisOperations {
         } catch (RedisException e) {
             throw toEngineException(operation, e);
         } catch (IOException e) {
-            throw new EngineException(operation + ": cannot listen on " + IdleSource.HOST + ": " + e.getMessage(), e);
+            throw new EngineException(operation + ": cannot listen on " + IdleSource.HOST + ": " + ErrorText.of(e), e);
         }
     }
 

@@ -21,6 +21,7 @@ import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ServerChange;
 import org.haarbiter.common.model.ServerChange.Method;
 import org.haarbiter.common.model.ServerChange.Purpose;
+import org.haarbiter.common.model.text.ErrorText;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -325,7 +326,8 @@ final class RedisPreparer implements ServerPreparer {
             return new RedisConfigFile(Path.of(state.file()));
         } catch (IOException e) {
             throw new EngineException(
-                    "The agent cannot read " + state.file() + " (" + e + "). Let its user read the file.", e);
+                    "The agent cannot read " + state.file() + " (" + ErrorText.of(e) + "). Let its user read the file.",
+                    e);
         }
     }
 

@@ -19,6 +19,7 @@ import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.agent.process.UnixSocket;
 import org.haarbiter.agent.process.WatchedProcess;
 import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.text.ErrorText;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -95,7 +96,7 @@ abstract class RedisServerProbe implements ServerProbe<RedisProcess> {
                                         + "): start the server");
             } catch (IOException e) {
                 checkConnectionLimit(deadlineNanos);
-                throw ProbeException.unreachable("cannot connect to " + settings.address() + ": " + e.getMessage());
+                throw ProbeException.unreachable("cannot connect to " + settings.address() + ": " + ErrorText.of(e));
             }
             probeConnection = connection;
         }
@@ -122,7 +123,7 @@ abstract class RedisServerProbe implements ServerProbe<RedisProcess> {
                 throw atConnectionLimit(error.substring(1));
             }
         } catch (IOException e) {
-            LOG.debug("checking at {} whether the server is at maxclients: {}", socket, e.toString());
+            LOG.debug("checking at {} whether the server is at maxclients: {}", socket, ErrorText.of(e));
         }
     }
 
@@ -241,7 +242,7 @@ abstract class RedisServerProbe implements ServerProbe<RedisProcess> {
             }
             attach(new RedisProcess(process, info.instance().id()));
         } catch (IOException e) {
-            throw unidentifiedProcess("cannot identify the server's process: " + e.getMessage());
+            throw unidentifiedProcess("cannot identify the server's process: " + ErrorText.of(e));
         }
     }
 
@@ -307,7 +308,7 @@ abstract class RedisServerProbe implements ServerProbe<RedisProcess> {
                 attach(new RedisProcess(process, ""));
             }
         } catch (IOException e) {
-            LOG.debug("cannot identify the process of an unresponsive server: {}", e.toString());
+            LOG.debug("cannot identify the process of an unresponsive server: {}", ErrorText.of(e));
         }
     }
 

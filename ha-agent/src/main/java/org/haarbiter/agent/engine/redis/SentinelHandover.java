@@ -17,6 +17,7 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ServerChange;
 import org.haarbiter.common.model.ServerChange.Method;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.settings.Credentials;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -379,6 +380,6 @@ final class SentinelHandover {
     }
 
     private static EngineException unreachable(SentinelMonitor monitor, Exception cause, String remedy) {
-        return new EngineException("Cannot reach " + monitor + " (" + cause.getMessage() + "). " + remedy, cause);
+        return new EngineException("Cannot reach " + monitor + " (" + ErrorText.of(cause) + "). " + remedy, cause);
     }
 }

@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import org.haarbiter.agent.engine.disk.StateFile;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.transport.AddressCache;
 import org.jspecify.annotations.Nullable;
@@ -41,7 +42,7 @@ final class SourceNames {
                 }
             }
         } catch (IOException | IllegalArgumentException e) {
-            LOG.warn("ignoring {}: {}", file, e.toString());
+            LOG.warn("ignoring {}: {}", file, ErrorText.of(e));
         }
     }
 
@@ -88,7 +89,7 @@ final class SourceNames {
             LOG.warn(
                     "cannot write {}, so the next agent will first report its source's IP address: {}",
                     file,
-                    e.toString());
+                    ErrorText.of(e));
         }
     }
 }

@@ -19,6 +19,7 @@ import org.haarbiter.agent.engine.mysql.client.SqlAccounts;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.text.ErrorText;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -63,7 +64,7 @@ public final class RunningEvents {
             LOG.warn(
                     "cannot read {} ({}); no event is enabled until the primary has been seen again",
                     file,
-                    e.toString());
+                    ErrorText.of(e));
         }
     }
 
@@ -157,7 +158,7 @@ public final class RunningEvents {
                                 .collect(Collectors.joining()));
                 stored = seen;
             } catch (IOException e) {
-                LOG.warn("cannot write {}: {}", file, e.toString());
+                LOG.warn("cannot write {}: {}", file, ErrorText.of(e));
             }
         }
         return true;

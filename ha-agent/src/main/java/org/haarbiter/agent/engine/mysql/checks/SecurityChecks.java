@@ -22,6 +22,7 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.Severity;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.model.text.TextSanitizer;
 import org.haarbiter.common.tls.CaCertificates;
 import org.jspecify.annotations.Nullable;
@@ -90,7 +91,7 @@ final class SecurityChecks {
             return Problem.info(
                     ProblemCode.SERVER_FILE_UNREADABLE,
                     "The expiry of the server's certificate is unknown, because the agent cannot read ssl_cert ("
-                            + TextSanitizer.sanitize(e.toString()) + ").",
+                            + TextSanitizer.sanitize(ErrorText.of(e)) + ").",
                     "Give the agent's user read permission on the file.");
         }
     }
@@ -118,7 +119,7 @@ final class SecurityChecks {
             found.add(Problem.warning(
                     ProblemCode.SERVER_FILE_UNREADABLE,
                     "The agent cannot test replication logins on other members, because it cannot read replication-ca-file "
-                            + tls.caFile() + " (" + TextSanitizer.sanitize(e.toString()) + ").",
+                            + tls.caFile() + " (" + TextSanitizer.sanitize(ErrorText.of(e)) + ").",
                     "Make sure that the file contains PEM certificates and that the agent's user can read it."));
         }
         if (settings.rebuild().tls() == null) {

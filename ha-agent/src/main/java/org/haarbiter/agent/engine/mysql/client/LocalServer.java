@@ -13,6 +13,7 @@ import org.haarbiter.agent.process.ExitHandler;
 import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.agent.process.SqlProcessLocator;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.settings.Credentials;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -153,7 +154,7 @@ public final class LocalServer {
         try {
             return locator.findByDataDirectory() > 0;
         } catch (IOException e) {
-            LOG.warn("cannot check whether the server is running: {}", e.toString());
+            LOG.warn("cannot check whether the server is running: {}", ErrorText.of(e));
             return true;
         }
     }

@@ -8,6 +8,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import org.haarbiter.agent.process.UnixSocket;
+import org.haarbiter.common.model.text.ErrorText;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -180,7 +181,7 @@ public final class MysqlConnection implements AutoCloseable {
 
     /** The exception for a malformed response: the peer may be another program, or malicious. */
     private static MysqlException malformedResponse(RuntimeException e) {
-        return MysqlException.connectionLost("malformed response from the server: " + e);
+        return MysqlException.connectionLost("malformed response from the server: " + ErrorText.of(e));
     }
 
     private void handleGreeting(byte[] packet) throws MysqlException {
@@ -436,7 +437,7 @@ public final class MysqlConnection implements AutoCloseable {
             try {
                 count = transport.read(chunk, 0, chunk.length, deadlineNanos);
             } catch (IOException e) {
-                throw MysqlException.connectionLost(String.valueOf(e.getMessage()));
+                throw MysqlException.connectionLost(ErrorText.of(e));
             }
             if (count == 0) {
                 if (deadlineNanos - System.nanoTime() <= 0) {
@@ -472,7 +473,7 @@ public final class MysqlConnection implements AutoCloseable {
         try {
             transport.write(packet, packet.length, System.nanoTime() + WRITE_TIMEOUT_NANOS);
         } catch (IOException e) {
-            throw MysqlException.connectionLost(String.valueOf(e.getMessage()));
+            throw MysqlException.connectionLost(ErrorText.of(e));
         }
     }
 

@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
 import org.haarbiter.agent.process.ServerProcess;
+import org.haarbiter.common.model.text.ErrorText;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -50,7 +51,7 @@ public final class ReconnectingMysqlConnection implements AutoCloseable {
         try {
             opened = connector.connect();
         } catch (IOException e) {
-            throw MysqlException.connectionLost(String.valueOf(e.getMessage()));
+            throw MysqlException.connectionLost(ErrorText.of(e));
         }
         try {
             opened.login(deadlineNanos);
@@ -154,7 +155,7 @@ public final class ReconnectingMysqlConnection implements AutoCloseable {
             newSession = MysqlConnection.connect(
                     settings.socket(), settings.agent().user(), settings.agent().password());
         } catch (IOException e) {
-            throw MysqlException.connectionLost(String.valueOf(e.getMessage()));
+            throw MysqlException.connectionLost(ErrorText.of(e));
         }
         try {
             if (!server.isIndirect() && newSession.peerPid() != server.pid()) {
@@ -169,9 +170,7 @@ public final class ReconnectingMysqlConnection implements AutoCloseable {
             }
         } catch (MysqlException | IOException e) {
             newSession.close();
-            throw e instanceof MysqlException cause
-                    ? cause
-                    : MysqlException.connectionLost(String.valueOf(e.getMessage()));
+            throw e instanceof MysqlException cause ? cause : MysqlException.connectionLost(ErrorText.of(e));
         }
         session = newSession;
         instance = server.instance();

@@ -14,6 +14,7 @@ import com.mysql.cj.protocol.a.NativeProtocol;
 import com.mysql.cj.protocol.a.NativeServerSession;
 import com.mysql.cj.protocol.a.NativeSocketConnection;
 import java.util.Properties;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.settings.Credentials;
 import org.jspecify.annotations.Nullable;
 
@@ -95,7 +96,7 @@ final class SourceLoginProtocol extends NativeProtocol implements TransactionEve
                 if (e instanceof CJException
                         && e.getCause() == null
                         && reusablePacket.isAuthMethodSwitchRequestPacket()) {
-                    throw MysqlException.rejected(MysqlConnection.UNKNOWN_PLUGIN, String.valueOf(e.getMessage()));
+                    throw MysqlException.rejected(MysqlConnection.UNKNOWN_PLUGIN, ErrorText.of(e));
                 }
                 throw e;
             }

@@ -8,6 +8,7 @@ import java.net.Socket;
 import java.net.SocketTimeoutException;
 import javax.net.ssl.SSLException;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.settings.Credentials;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -86,7 +87,7 @@ public final class TcpSessions {
     /** Classifies a failure of the driver, which throws arbitrary runtime exceptions on malformed packets. */
     private static MysqlException translate(RuntimeException e) {
         if (e instanceof CJException error && error.getVendorCode() != 0) {
-            return MysqlException.rejected(error.getVendorCode(), String.valueOf(e.getMessage()));
+            return MysqlException.rejected(error.getVendorCode(), ErrorText.of(e));
         }
         Throwable cause = e.getCause();
         if (cause instanceof SocketTimeoutException) {
@@ -97,8 +98,8 @@ public final class TcpSessions {
         }
         return MysqlException.connectionLost(
                 cause instanceof IOException
-                        ? (cause instanceof SSLException ? "TLS: " : "") + cause.getMessage()
-                        : "malformed response from the server: " + e);
+                        ? (cause instanceof SSLException ? "TLS: " : "") + ErrorText.of(cause)
+                        : "malformed response from the server: " + ErrorText.of(e));
     }
 
     /** A logged-in connection; {@code stream} is the TCP socket itself, or TLS on top of it. */

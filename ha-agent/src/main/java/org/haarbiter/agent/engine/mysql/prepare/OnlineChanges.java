@@ -10,6 +10,7 @@ import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.settings.Credentials;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -119,7 +120,7 @@ final class OnlineChanges {
         } catch (IOException | MysqlException e) {
             throw new EngineException(
                     "reading the binary log position of " + server.source() + " as " + account.user() + ": "
-                            + e.getMessage(),
+                            + ErrorText.of(e),
                     e);
         }
         if (position.isEmpty()) {
@@ -229,11 +230,11 @@ final class OnlineChanges {
                 LOG.warn(
                         "{} rejects the original replication account ({}); the replica keeps the agent's",
                         source,
-                        e.getMessage());
+                        ErrorText.of(e));
                 return false;
             }
             throw new EngineException(
-                    "testing the original replication account at " + source + ": " + e.getMessage(), e);
+                    "testing the original replication account at " + source + ": " + ErrorText.of(e), e);
         }
     }
 }

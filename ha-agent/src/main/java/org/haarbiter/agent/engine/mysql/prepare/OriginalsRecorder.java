@@ -11,6 +11,7 @@ import org.haarbiter.agent.engine.mysql.checks.RequiredSetting;
 import org.haarbiter.agent.engine.mysql.client.LocalServer;
 import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
+import org.haarbiter.common.model.text.ErrorText;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -159,7 +160,7 @@ public final class OriginalsRecorder {
         } catch (IOException | MysqlException e) {
             LOG.warn(
                     "cannot read the replica's password ({}); after a release it keeps the agent's replication account",
-                    e.toString());
+                    ErrorText.of(e));
             return "";
         }
     }

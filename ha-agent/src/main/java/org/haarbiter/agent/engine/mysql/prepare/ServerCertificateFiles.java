@@ -17,6 +17,7 @@ import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.client.ReplicationTls;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.settings.SettingsException;
 import org.haarbiter.common.tls.CaCertificates;
 import org.haarbiter.common.tls.Pem;
@@ -98,7 +99,8 @@ public final class ServerCertificateFiles {
                             + e.getFile() + " does not exist)",
                     e);
         } catch (IOException | GeneralSecurityException | SettingsException e) {
-            throw new EngineException("cannot install the server's certificate in " + directory + " (" + e + ")", e);
+            throw new EngineException(
+                    "cannot install the server's certificate in " + directory + " (" + ErrorText.of(e) + ")", e);
         }
     }
 
@@ -150,10 +152,10 @@ public final class ServerCertificateFiles {
             }
             failure = null;
         } catch (IOException | GeneralSecurityException | SettingsException | MysqlException e) {
-            if (!e.toString().equals(failure)) {
-                LOG.warn("cannot update the server's certificate in {}: {}", directory, e.toString());
+            if (!ErrorText.of(e).equals(failure)) {
+                LOG.warn("cannot update the server's certificate in {}: {}", directory, ErrorText.of(e));
             }
-            failure = e.toString();
+            failure = ErrorText.of(e);
         }
     }
 
@@ -177,7 +179,8 @@ public final class ServerCertificateFiles {
                 DurableFiles.delete(directory.resolve(name));
             }
         } catch (IOException e) {
-            throw new EngineException("cannot delete the server's certificate in " + directory + ": " + e, e);
+            throw new EngineException(
+                    "cannot delete the server's certificate in " + directory + ": " + ErrorText.of(e), e);
         }
     }
 }

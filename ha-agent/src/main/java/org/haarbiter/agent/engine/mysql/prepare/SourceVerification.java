@@ -20,6 +20,7 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.ServerChange;
 import org.haarbiter.common.model.ServerChange.Method;
 import org.haarbiter.common.model.ServerChange.Purpose;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.settings.SettingsException;
 import org.haarbiter.common.tls.Pem;
 import org.jspecify.annotations.Nullable;
@@ -166,10 +167,10 @@ final class SourceVerification {
                 if (!(e instanceof MysqlException failure)
                         || failure.kind() != MysqlException.Kind.REJECTED
                         || REJECTED_BEFORE_TLS.contains(failure.code())) {
-                    throw new EngineException("verifying the certificate of " + server + ": " + e.getMessage(), e);
+                    throw new EngineException("verifying the certificate of " + server + ": " + ErrorText.of(e), e);
                 }
                 if (failure.isUntrusted()) {
-                    LOG.debug("sources are not verified because of {}: {}", server, e.getMessage());
+                    LOG.debug("sources are not verified because of {}: {}", server, ErrorText.of(e));
                     return false;
                 }
             }

@@ -24,6 +24,7 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.ServerChange;
 import org.haarbiter.common.model.ServerChange.Method;
 import org.haarbiter.common.model.ServerChange.Purpose;
+import org.haarbiter.common.model.text.ErrorText;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -169,7 +170,7 @@ public final class SqlPreparer implements ServerPreparer {
                                 + " (must be unique in the group). Change it in the server's configuration, and restart the server.");
             }
         } catch (IOException | MysqlException e) {
-            throw new EngineException("reading the server_id of " + other + ": " + e.getMessage(), e);
+            throw new EngineException("reading the server_id of " + other + ": " + ErrorText.of(e), e);
         }
     }
 

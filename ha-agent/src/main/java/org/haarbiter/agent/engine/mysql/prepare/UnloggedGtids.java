@@ -6,6 +6,7 @@ import java.nio.file.Path;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.disk.DurableFiles;
 import org.haarbiter.common.model.position.MariadbGtidSet;
+import org.haarbiter.common.model.text.ErrorText;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -38,7 +39,8 @@ public final class UnloggedGtids {
                 recorded = new Recorded(MariadbGtidSet.parse(lines[0]), MariadbGtidSet.parse(lines[1]));
             }
         } catch (IOException | IllegalArgumentException e) {
-            LOG.warn("cannot read {} ({}); other members may appear to have errant transactions", file, e.toString());
+            LOG.warn(
+                    "cannot read {} ({}); other members may appear to have errant transactions", file, ErrorText.of(e));
         }
     }
 
@@ -50,7 +52,7 @@ public final class UnloggedGtids {
             try {
                 DurableFiles.replace(file, updated.all() + "\n" + latest + "\n");
             } catch (IOException e) {
-                throw new EngineException("cannot write " + file + ": " + e, e);
+                throw new EngineException("cannot write " + file + ": " + ErrorText.of(e), e);
             }
             recorded = updated;
         }

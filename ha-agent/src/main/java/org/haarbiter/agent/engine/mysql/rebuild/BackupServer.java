@@ -29,6 +29,7 @@ import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.prepare.UnloggedGtids;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.ChildProcesses;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.ratelimit.ConnectionLimits;
@@ -147,7 +148,7 @@ public final class BackupServer implements AutoCloseable {
                             ProblemCode.BACKUP_PORT_UNAVAILABLE,
                             "No member can be rebuilt from this one, because the agent cannot listen on "
                                     + settings.address().host() + ":"
-                                    + settings.rebuild().backupPort() + " (" + e.getMessage() + ").",
+                                    + settings.rebuild().backupPort() + " (" + ErrorText.of(e) + ").",
                             "Check server.backup-port in the agent's settings.");
                     LOG.warn("{}", unavailable);
                     LockSupport.parkNanos(this, RETRY_NANOS);
@@ -181,7 +182,7 @@ public final class BackupServer implements AutoCloseable {
                     client, settings.address(), settings.replication().password(), tls);
         } catch (IOException e) {
             long now = System.nanoTime();
-            String reason = now - startNanos >= CLIENT_TIMEOUT_NANOS ? "authentication timed out" : e.toString();
+            String reason = now - startNanos >= CLIENT_TIMEOUT_NANOS ? "authentication timed out" : ErrorText.of(e);
             limits.recordRejection(ConnectionLimits.Reason.PROTOCOL, address, reason, now);
             return;
         } finally {
@@ -198,7 +199,7 @@ public final class BackupServer implements AutoCloseable {
                 transferSlot.release();
             }
         } catch (IOException e) {
-            LOG.warn("backup to {} failed: {}", address, e.toString());
+            LOG.warn("backup to {} failed: {}", address, ErrorText.of(e));
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
@@ -319,7 +320,7 @@ public final class BackupServer implements AutoCloseable {
                     .mapToLong(file -> file.toFile().length())
                     .sum();
         } catch (UncheckedIOException e) {
-            throw new IOException("measuring the size of " + dataDirectory + ": " + e.getMessage(), e);
+            throw new IOException("measuring the size of " + dataDirectory + ": " + ErrorText.of(e), e);
         }
     }
 

@@ -24,6 +24,7 @@ import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.ErrantTransactions;
 import org.haarbiter.agent.engine.disk.DurableFiles;
 import org.haarbiter.agent.engine.mysql.client.BinlogEncryption;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.settings.Credentials;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -152,7 +153,7 @@ public final class ErrantTransactionExporter {
             return new ErrantTransactions(
                     file, selection.verifiedPositions(summary), summary.transactions(), Files.size(file));
         } catch (IOException e) {
-            throw new EngineException(OPERATION + " in " + directory + ": " + e, e);
+            throw new EngineException(OPERATION + " in " + directory + ": " + ErrorText.of(e), e);
         } finally {
             ExternalTools.deleteQuietly(partialFile);
         }
@@ -208,7 +209,7 @@ public final class ErrantTransactionExporter {
                     return true;
                 }
             } catch (IOException e) {
-                LOG.info("reading the binary logs through the server: {}", e.getMessage());
+                LOG.info("reading the binary logs through the server: {}", ErrorText.of(e));
                 return true;
             }
         }

@@ -11,6 +11,7 @@ import java.util.Map;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.ServerCommands;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.ChildProcesses;
 import org.jspecify.annotations.Nullable;
 
@@ -83,7 +84,7 @@ public final class ExternalTools {
                     process, program.getFileName() + " --version", System.nanoTime() + VERSION_TIMEOUT_NANOS);
             return Files.readString(output, StandardCharsets.ISO_8859_1).strip();
         } catch (IOException e) {
-            return String.valueOf(e.getMessage());
+            return ErrorText.of(e);
         } finally {
             deleteQuietly(output);
         }
@@ -132,7 +133,7 @@ public final class ExternalTools {
                         + ServerCommands.tail(errorLog));
             }
         } catch (IOException e) {
-            throw new EngineException(operation + ": " + name + ": " + e.getMessage(), e);
+            throw new EngineException(operation + ": " + name + ": " + ErrorText.of(e), e);
         } finally {
             deleteQuietly(errorLog);
         }
@@ -142,7 +143,7 @@ public final class ExternalTools {
         try {
             return Files.createTempFile("ha-agent-" + purpose + "-", ".txt");
         } catch (IOException e) {
-            throw new EngineException("cannot create a temporary file: " + e.getMessage(), e);
+            throw new EngineException("cannot create a temporary file: " + ErrorText.of(e), e);
         }
     }
 

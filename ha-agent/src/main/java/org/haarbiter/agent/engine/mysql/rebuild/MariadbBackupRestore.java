@@ -29,6 +29,7 @@ import org.haarbiter.agent.engine.mysql.prepare.UnloggedGtids;
 import org.haarbiter.agent.engine.mysql.replication.UnmanagedChannels;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.position.MariadbGtidSet;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.ChildProcesses;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.tls.TlsContext;
@@ -155,7 +156,7 @@ public final class MariadbBackupRestore {
         } catch (EOFException e) {
             throw failure("the donor's agent closed the connection", e);
         } catch (IOException e) {
-            throw failure("the donor's agent on port " + settings.rebuild().backupPort() + ": " + e, e);
+            throw failure("the donor's agent on port " + settings.rebuild().backupPort() + ": " + ErrorText.of(e), e);
         }
         try {
             progress.onProgress("PREPARE", header.bytes, header.bytes);
@@ -174,7 +175,7 @@ public final class MariadbBackupRestore {
             ServerCommands.run(operation + ": server.start-command", startCommand, "", deadline);
             finish(header.binlogState, position, directory.oldData());
         } catch (IOException e) {
-            throw failure(String.valueOf(e), e);
+            throw failure(ErrorText.of(e), e);
         }
         try {
             directory.cleanUp();
@@ -194,7 +195,9 @@ public final class MariadbBackupRestore {
                     tls,
                     tlsSettings != null && tlsSettings.verifyHost());
         } catch (IOException e) {
-            throw failure("cannot connect to the donor's agent at " + donor.host() + " port " + port + ": " + e, e);
+            throw failure(
+                    "cannot connect to the donor's agent at " + donor.host() + " port " + port + ": " + ErrorText.of(e),
+                    e);
         }
     }
 
@@ -345,7 +348,7 @@ public final class MariadbBackupRestore {
                         connection.close();
                     }
                 } catch (InterruptedException | IOException e) {
-                    LOG.warn("cannot abort a backup that timed out", e);
+                    LOG.warn("cannot abort a backup that timed out: {}", ErrorText.of(e));
                 }
             });
             thread.start();

@@ -9,6 +9,7 @@ import java.util.List;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.disk.DurableFiles;
 import org.haarbiter.agent.process.ServerProcess;
+import org.haarbiter.common.model.text.ErrorText;
 
 /**
  * A MariaDB data directory during a restore. All changes are made as the directory's owner. Root would follow symbolic
@@ -65,7 +66,8 @@ final class MariadbDataDirectory {
                             "--clear-groups",
                             "--");
         } catch (IOException e) {
-            throw new EngineException(operation + ": cannot determine the owner of " + data + ": " + e, e);
+            throw new EngineException(
+                    operation + ": cannot determine the owner of " + data + ": " + ErrorText.of(e), e);
         }
     }
 

@@ -21,6 +21,7 @@ import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
 import org.haarbiter.agent.engine.mysql.replication.UnmanagedChannels;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.position.MysqlGtidSet;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.settings.Credentials;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -178,7 +179,7 @@ public final class MysqlClone {
         } catch (MysqlException e) {
             throw rebuilds.commands().failure(operation, e);
         } catch (IOException e) {
-            throw new EngineException(operation + ": " + e.getMessage(), e);
+            throw new EngineException(operation + ": " + ErrorText.of(e), e);
         }
         finish(oldUuid, oldPid);
     }
@@ -249,7 +250,7 @@ public final class MysqlClone {
         try (MysqlConnection session = connect()) {
             restoreBandwidth(session);
         } catch (MysqlException | IOException e) {
-            LOG.warn("{}: cannot restore {} before the next rebuild: {}", operation, BANDWIDTH, e.getMessage());
+            LOG.warn("{}: cannot restore {} before the next rebuild: {}", operation, BANDWIDTH, ErrorText.of(e));
         }
     }
 
@@ -262,7 +263,7 @@ public final class MysqlClone {
             rebuilds.marker().write(marker(previousBeginTime));
         } catch (IOException e) {
             throw new EngineException(
-                    operation + ": nothing was changed: cannot write to the state directory: " + e.getMessage(), e);
+                    operation + ": nothing was changed: cannot write to the state directory: " + ErrorText.of(e), e);
         }
     }
 
@@ -399,7 +400,7 @@ public final class MysqlClone {
                 return new EngineException(operation + ": " + reason + "; this server's data is unchanged");
             }
         } catch (MysqlException | IOException e) {
-            LOG.warn("{}: cannot determine the server's state after the failed clone", operation, e);
+            LOG.warn("{}: cannot determine the server's state after the failed clone: {}", operation, ErrorText.of(e));
         }
         return new EngineException(
                 operation + ": " + reason + "; this server's data was dropped: request another rebuild");
@@ -444,7 +445,7 @@ public final class MysqlClone {
         } catch (IOException e) {
             throw new EngineException(
                     operation + ": the clone is complete, but the agent cannot write to the state directory: "
-                            + e.getMessage(),
+                            + ErrorText.of(e),
                     e);
         }
     }
@@ -459,7 +460,7 @@ public final class MysqlClone {
             LOG.warn(
                     "{}: cannot erase the old pages in the doublewrite files, which a crash recovery may copy into the new data: {}. Shut the server down, and delete #ib_*.dblwr in {}.",
                     operation,
-                    e.toString(),
+                    ErrorText.of(e),
                     directory);
         }
     }
@@ -491,7 +492,7 @@ public final class MysqlClone {
                 }
                 downSinceNanos = 0;
             } catch (MysqlException | IOException e) {
-                lastError = String.valueOf(e.getMessage());
+                lastError = ErrorText.of(e);
                 String failure = detector.check(local.locator());
                 if (failure != null) {
                     lastError = failure;

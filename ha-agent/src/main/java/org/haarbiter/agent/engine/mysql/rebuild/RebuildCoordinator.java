@@ -24,6 +24,7 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.common.model.position.ReplicationProtocol;
+import org.haarbiter.common.model.text.ErrorText;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -159,7 +160,7 @@ public final class RebuildCoordinator {
             try {
                 marker.writeLogReset();
             } catch (IOException e) {
-                LOG.error("cannot record the binary log reset", e);
+                LOG.error("cannot record the binary log reset: {}", ErrorText.of(e));
             }
         }
     }
@@ -172,7 +173,7 @@ public final class RebuildCoordinator {
             try {
                 marker.writeLogClosed();
             } catch (IOException e) {
-                LOG.error("cannot record that the binary log is off", e);
+                LOG.error("cannot record that the binary log is off: {}", ErrorText.of(e));
             }
         }
     }
@@ -219,7 +220,7 @@ public final class RebuildCoordinator {
             lastWrite = Files.getLastModifiedTime(newest).toString();
         } catch (IOException e) {
             throw new EngineException(
-                    "exporting the transactions since the log reset: reading " + newest + ": " + e, e);
+                    "exporting the transactions since the log reset: reading " + newest + ": " + ErrorText.of(e), e);
         }
         ErrantTransactions exported = exporter(
                         ResetLogTransactions.of(local.dialect().capabilities().protocol(), lastWrite))

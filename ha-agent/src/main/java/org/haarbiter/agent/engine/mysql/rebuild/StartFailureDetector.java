@@ -2,6 +2,7 @@ package org.haarbiter.agent.engine.mysql.rebuild;
 
 import java.io.IOException;
 import org.haarbiter.agent.process.SqlProcessLocator;
+import org.haarbiter.common.model.text.ErrorText;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -33,7 +34,7 @@ final class StartFailureDetector {
         try {
             return update(locator.findByDataDirectory(), System.nanoTime());
         } catch (IOException e) {
-            LOG.debug("cannot find the starting server's process: {}", e.toString());
+            LOG.debug("cannot find the starting server's process: {}", ErrorText.of(e));
             return null;
         }
     }

@@ -6,6 +6,7 @@ import java.util.HashSet;
 import java.util.Set;
 import java.util.regex.Pattern;
 import org.haarbiter.common.model.position.MysqlGtidSet;
+import org.haarbiter.common.model.text.ErrorText;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -58,7 +59,7 @@ record BinlogTail(long headerBytes, long offset, MysqlGtidSet gtids) {
             }
             return gtids.isEmpty() ? null : new BinlogTail(headerBytes, offset, gtids);
         } catch (IndexOutOfBoundsException | IllegalArgumentException e) {
-            throw new IOException("an event is malformed (" + e + ")", e);
+            throw new IOException("an event is malformed (" + ErrorText.of(e) + ")", e);
         }
     }
 

@@ -22,6 +22,7 @@ import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.truncation.TruncationMarker.State;
 import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.position.MysqlGtidSet;
+import org.haarbiter.common.model.text.ErrorText;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -163,7 +164,7 @@ public final class BinlogTruncator implements LogTruncator {
                     Path.of(lines.get(4)),
                     Path.of(lines.get(5)));
         } catch (IOException | IllegalArgumentException | IndexOutOfBoundsException e) {
-            throw new EngineException("cannot read " + primaryFile + ": " + e, e);
+            throw new EngineException("cannot read " + primaryFile + ": " + ErrorText.of(e), e);
         }
     }
 
@@ -229,7 +230,7 @@ public final class BinlogTruncator implements LogTruncator {
         try {
             return BinlogTail.find(log, MysqlGtidSet.parse(primaryPosition));
         } catch (IOException e) {
-            throw new EngineException(log + ": " + (e.getClass() == IOException.class ? e.getMessage() : e), e);
+            throw new EngineException(log + ": " + ErrorText.of(e), e);
         }
     }
 
@@ -339,7 +340,7 @@ public final class BinlogTruncator implements LogTruncator {
                         committed);
             }
         } catch (IOException | MysqlException e) {
-            throw new EngineException("verifying the truncation of the binary log: " + e, e);
+            throw new EngineException("verifying the truncation of the binary log: " + ErrorText.of(e), e);
         }
     }
 
@@ -365,6 +366,6 @@ public final class BinlogTruncator implements LogTruncator {
     }
 
     private static EngineException failure(Exception e) {
-        return new EngineException(e.toString(), e);
+        return new EngineException(ErrorText.of(e), e);
     }
 }

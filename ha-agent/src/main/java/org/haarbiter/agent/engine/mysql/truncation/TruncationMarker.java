@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Locale;
 import org.haarbiter.agent.engine.disk.DurableFiles;
 import org.haarbiter.common.model.position.MysqlGtidSet;
+import org.haarbiter.common.model.text.ErrorText;
 import org.slf4j.LoggerFactory;
 
 /**
@@ -49,7 +50,7 @@ record TruncationMarker(State state, MysqlGtidSet gtids, String savedFile, Strin
         } catch (NoSuchFileException e) {
             return NONE;
         } catch (IOException | IllegalArgumentException | IndexOutOfBoundsException e) {
-            LoggerFactory.getLogger(TruncationMarker.class).error("cannot read {}: {}", file, e.toString());
+            LoggerFactory.getLogger(TruncationMarker.class).error("cannot read {}: {}", file, ErrorText.of(e));
             return of(State.UNREADABLE);
         }
     }

@@ -15,6 +15,7 @@ import org.haarbiter.agent.engine.mysql.client.ReconnectingMysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.SourceTlsVerifier;
 import org.haarbiter.agent.engine.mysql.client.TcpSessions;
 import org.haarbiter.agent.process.ServerProcess;
+import org.haarbiter.common.model.text.ErrorText;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -72,7 +73,7 @@ public final class AgentReplica {
         try {
             return new LogPosition(file, Files.size(log));
         } catch (IOException e) {
-            LOG.warn("cannot find the end of the binary log: {}", e.toString());
+            LOG.warn("cannot find the end of the binary log: {}", ErrorText.of(e));
             return null;
         }
     }
@@ -131,7 +132,7 @@ public final class AgentReplica {
                 detach(connection, server, session);
             }
         } catch (IOException | GeneralSecurityException e) {
-            throw MysqlException.connectionLost("cannot connect as a replica: " + e.getMessage());
+            throw MysqlException.connectionLost("cannot connect as a replica: " + ErrorText.of(e));
         }
     }
 

@@ -8,6 +8,7 @@ import java.util.function.Supplier;
 import org.haarbiter.agent.engine.disk.StateFile;
 import org.haarbiter.common.model.position.MariadbGtidSet;
 import org.haarbiter.common.model.position.Position;
+import org.haarbiter.common.model.text.ErrorText;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -43,7 +44,7 @@ public final class CancelledCommitTracker {
                 position = MariadbGtidSet.parse(values.text("position")).toString();
             }
         } catch (IOException | IllegalArgumentException e) {
-            LOG.error("cannot read {}, so any commit of the server may have been cancelled: {}", file, e.toString());
+            LOG.error("cannot read {}, so any commit of the server may have been cancelled: {}", file, ErrorText.of(e));
             damaged = true;
         }
     }
@@ -73,7 +74,7 @@ public final class CancelledCommitTracker {
                 write();
             } catch (IOException e) {
                 unwritten = true;
-                LOG.error("cannot record the cancelled commits in {}", file, e);
+                LOG.error("cannot record the cancelled commits in {}: {}", file, ErrorText.of(e));
             }
         }
     }
@@ -126,7 +127,7 @@ public final class CancelledCommitTracker {
             try {
                 file.delete();
             } catch (IOException e) {
-                LOG.error("cannot delete {}", file, e);
+                LOG.error("cannot delete {}: {}", file, ErrorText.of(e));
             }
         }
     }

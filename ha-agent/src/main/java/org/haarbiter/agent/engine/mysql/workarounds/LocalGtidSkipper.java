@@ -18,6 +18,7 @@ import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.rebuild.ExternalTools;
 import org.haarbiter.agent.engine.mysql.rebuild.MariadbErrantTransactions;
 import org.haarbiter.agent.engine.mysql.rebuild.RebuildCoordinator;
+import org.haarbiter.common.model.text.ErrorText;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -73,7 +74,7 @@ public final class LocalGtidSkipper {
                 return;
             }
         } catch (EngineException | IOException e) {
-            LOG.warn("cannot inspect this replica's local transactions: {}", e.getMessage());
+            LOG.warn("cannot inspect this replica's local transactions: {}", ErrorText.of(e));
             return;
         }
         LOG.warn("restarting the applier: it stopped on local transactions ({}) that changed no data", errant.key());

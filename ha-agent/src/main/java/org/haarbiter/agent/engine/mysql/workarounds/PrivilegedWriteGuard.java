@@ -12,6 +12,7 @@ import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
 import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
+import org.haarbiter.common.model.text.ErrorText;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -62,7 +63,7 @@ public final class PrivilegedWriteGuard {
             StateFile.Values values = file.read();
             block = values == null ? null : new Block(values.text("instance"), values.number("end-id"));
         } catch (IOException e) {
-            LOG.warn("cannot read {}, so new sessions are assumed to be read-only: {}", file, e.toString());
+            LOG.warn("cannot read {}, so new sessions are assumed to be read-only: {}", file, ErrorText.of(e));
             block = new Block("", Block.OPEN);
         }
     }
@@ -87,7 +88,7 @@ public final class PrivilegedWriteGuard {
                 block = new Block(instance, Block.OPEN);
                 throw commands.failure(OPERATION, cause);
             }
-            LOG.warn("{} failed, so they can still write: {}", OPERATION, e.getMessage());
+            LOG.warn("{} failed, so they can still write: {}", OPERATION, ErrorText.of(e));
             forget();
             return;
         }
@@ -164,7 +165,10 @@ public final class PrivilegedWriteGuard {
         try {
             file.write(Map.of("instance", instance, "end-id", endId));
         } catch (IOException e) {
-            LOG.warn("cannot write {}, so the next agent may close more sessions than it must: {}", file, e.toString());
+            LOG.warn(
+                    "cannot write {}, so the next agent may close more sessions than it must: {}",
+                    file,
+                    ErrorText.of(e));
         }
         return true;
     }
@@ -175,7 +179,9 @@ public final class PrivilegedWriteGuard {
             file.delete();
         } catch (IOException e) {
             LOG.warn(
-                    "cannot delete {}, so the next agent may close more sessions than it must: {}", file, e.toString());
+                    "cannot delete {}, so the next agent may close more sessions than it must: {}",
+                    file,
+                    ErrorText.of(e));
         }
     }
 

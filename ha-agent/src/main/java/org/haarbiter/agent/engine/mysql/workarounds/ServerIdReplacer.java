@@ -9,6 +9,7 @@ import org.haarbiter.agent.engine.mysql.client.CommandRunner;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
+import org.haarbiter.common.model.text.ErrorText;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -84,7 +85,7 @@ public final class ServerIdReplacer {
                 changingInstance = values.text("changing-instance");
             }
         } catch (IOException e) {
-            LOG.error("cannot read {}, so the server gets a new server_id: {}", file, e.toString());
+            LOG.error("cannot read {}, so the server gets a new server_id: {}", file, ErrorText.of(e));
             writer = new Writer("unknown", "");
         }
         stored = values();
@@ -120,7 +121,7 @@ public final class ServerIdReplacer {
                     stored = current;
                 }
             } catch (IOException e) {
-                LOG.warn("cannot write {}, so the server may reuse GTIDs after a reboot: {}", file, e.toString());
+                LOG.warn("cannot write {}, so the server may reuse GTIDs after a reboot: {}", file, ErrorText.of(e));
             }
         }
     }

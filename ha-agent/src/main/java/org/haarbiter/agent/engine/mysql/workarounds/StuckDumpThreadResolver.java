@@ -10,6 +10,7 @@ import org.haarbiter.agent.engine.mysql.replication.ReplicaStatus;
 import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.text.ErrorText;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -84,7 +85,7 @@ final class StuckDumpThreadResolver {
                 AgentReplica.detach(connection, server, session);
             }
         } catch (MysqlException | IOException | GeneralSecurityException e) {
-            LOG.warn("cannot connect as a replica: {}", e.getMessage());
+            LOG.warn("cannot connect as a replica: {}", ErrorText.of(e));
         }
     }
 
