@@ -1,5 +1,5 @@
 # Group policies, for version control: hactl group apply -f groups.yaml --dry-run, then with --reason "..."
-# This sample has every key. Unknown keys are rejected, and all errors are reported at once. Omitted settings are not changed.
+# This sample has every key. Unknown keys are rejected, and all errors are reported at once. An omitted setting returns to its default.
 
 defaults:                           # optional; apply to all groups in this file that do not override them
   durability: lossless              # lossless | bounded | available (docs/explanation/guarantees.md)
@@ -19,8 +19,8 @@ groups:                             # by name; they must be adopted. Unlisted gr
     max-lag-millis: 10000           # a replica is not promoted automatically if it is further behind than this time,
     max-lag-transactions: 0         # or than this many transactions (Redis: bytes)
   search:
-    members:                        # if set, unlisted members get the default priority, 100
+    members:                        # unlisted members get the default priority, 100
       search-3: {promotion-priority: 0}    # 1 is promoted first, 9999 last, 0 never
-    traffic-classes:                # if set, the complete list of the group's traffic classes; {} for none
+    traffic-classes:                # the complete list of the group's traffic classes
       reports: {follow: replicas}   # primary | replicas
       marketing: {pin: [search-3], fallback: replicas}    # none | replicas | any

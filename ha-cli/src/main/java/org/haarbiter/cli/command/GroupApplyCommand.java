@@ -5,9 +5,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
-import java.util.SortedMap;
-import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.stream.Stream;
 import org.haarbiter.cli.CliException;
 import org.haarbiter.cli.ExitCode;
@@ -15,6 +13,7 @@ import org.haarbiter.cli.client.AdminClient;
 import org.haarbiter.cli.output.TablePrinter;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.GroupSettings;
+import org.haarbiter.common.api.GroupView;
 import org.haarbiter.common.api.PolicyPatch;
 import org.haarbiter.common.api.TrafficClassSpec;
 import org.haarbiter.common.model.text.ErrorText;
@@ -25,9 +24,10 @@ import picocli.CommandLine.Option;
 
 @Command(
         name = "apply",
-        description = "Updates groups to match YAML files. Prints the changes. Settings and groups that the files"
-                + " omit are left unchanged. All errors in all files are reported at once; if there are any,"
-                + " nothing is changed.")
+        description =
+                "Updates groups to match YAML files. Prints the changes. A setting that a group omits returns to its"
+                        + " default; groups that the files omit are left unchanged. A group with an error does not block the others,"
+                        + " but the exit code is then 1.")
 final class GroupApplyCommand extends ArbiterCommand {
     private static final String EXTENSION = ".yaml";
 
@@ -36,7 +36,7 @@ final class GroupApplyCommand extends ArbiterCommand {
      *
      * @param name the group
      * @param changes the differences from the files
-     * @param rejected the masters' reason for rejecting a change; empty if all changes were accepted or none was sent
+     * @param rejected the errors in the group's definition, one per line, or the masters' reason for rejecting a change; otherwise empty
      */
     record GroupOutcome(String name, List<GroupDiff.Line> changes, String rejected) {}
 
@@ -44,9 +44,10 @@ final class GroupApplyCommand extends ArbiterCommand {
      * The result for all files.
      *
      * @param groups the result of each group, by name
+     * @param errors the errors in the files that are outside any group
      * @param applied false for a dry run
      */
-    record Outcome(List<GroupOutcome> groups, boolean applied) {}
+    record Outcome(List<GroupOutcome> groups, List<String> errors, boolean applied) {}
 
     @Option(
             names = {"-f", "--file"},
@@ -67,13 +68,11 @@ final class GroupApplyCommand extends ArbiterCommand {
     @Override
     int run(AdminClient client) throws CliException {
         String reasonText = dryRun ? "" : requireReason(reason);
-        SortedMap<String, GroupSettings> desired;
-        try {
-            desired = GroupFile.read(expandDirectories(files));
-        } catch (SettingsException e) {
-            throw new CliException(ExitCode.USAGE, String.valueOf(e.getMessage()));
+        GroupFile.Contents contents = GroupFile.read(expandDirectories(files));
+        if (contents.valid().isEmpty()) {
+            throw new CliException(ExitCode.USAGE, String.join("\n", contents.allErrors()));
         }
-        return applyAll(client, desired, reasonText);
+        return applyAll(client, contents, reasonText);
     }
 
     private static List<Path> expandDirectories(List<Path> paths) throws CliException {
@@ -101,60 +100,59 @@ final class GroupApplyCommand extends ArbiterCommand {
     }
 
     /** Applies the differences unless this is a dry run, prints them, and returns the exit code. */
-    private int applyAll(AdminClient client, SortedMap<String, GroupSettings> desired, String reasonText)
-            throws CliException {
+    private int applyAll(AdminClient client, GroupFile.Contents contents, String reasonText) throws CliException {
+        TreeSet<String> names = new TreeSet<>(contents.valid().keySet());
+        names.addAll(contents.invalid().keySet());
         List<GroupOutcome> groups = new ArrayList<>();
-        boolean rejected = false;
-        for (Map.Entry<String, GroupDiff> entry : diffAll(client, desired).entrySet()) {
-            String rejection = dryRun ? "" : apply(client, entry.getKey(), entry.getValue(), reasonText);
-            rejected |= !rejection.isEmpty();
-            GroupOutcome outcome =
-                    new GroupOutcome(entry.getKey(), entry.getValue().lines(), rejection);
+        for (String name : names) {
+            GroupSettings desired = contents.valid().get(name);
+            GroupOutcome outcome = desired == null
+                    ? new GroupOutcome(
+                            name,
+                            List.of(),
+                            String.join("\n", contents.invalid().getOrDefault(name, List.of())))
+                    : applyGroup(client, name, desired, reasonText);
             groups.add(outcome);
             if (!hactl().isMachineOutput()) {
                 print(outcome);
             }
         }
         if (hactl().isMachineOutput()) {
-            hactl().print(AdminClient.toJson(new Outcome(groups, !dryRun)));
+            hactl().print(AdminClient.toJson(new Outcome(groups, contents.fileErrors(), !dryRun)));
         } else {
-            printSummary(groups);
+            contents.fileErrors()
+                    .forEach(error -> out().println("! " + hactl().printer().problem(error)));
+            printSummary(groups, contents.fileErrors().size());
         }
-        return rejected ? ExitCode.REJECTED : ExitCode.OK;
+        boolean complete = contents.fileErrors().isEmpty()
+                && groups.stream().allMatch(group -> group.rejected().isEmpty());
+        return complete ? ExitCode.OK : ExitCode.REJECTED;
     }
 
-    /** The difference of each group. All groups are compared before anything is changed. */
-    private static SortedMap<String, GroupDiff> diffAll(AdminClient client, SortedMap<String, GroupSettings> desired)
+    /** Throws only for an error that the other groups would have as well, such as a missing leader or role. */
+    private GroupOutcome applyGroup(AdminClient client, String name, GroupSettings desired, String reasonText)
             throws CliException {
-        TreeMap<String, GroupDiff> differences = new TreeMap<>();
-        List<String> problems = new ArrayList<>();
-        for (Map.Entry<String, GroupSettings> entry : desired.entrySet()) {
-            String name = entry.getKey();
-            try {
-                differences.put(name, GroupDiff.of(fetchSettings(client, name), entry.getValue()));
-            } catch (CliException e) {
-                if (e.exitCode() != ExitCode.NOT_FOUND) {
-                    throw e;
-                }
-                problems.add(String.valueOf(e.getMessage()));
+        List<GroupDiff.Line> changes = List.of();
+        try {
+            GroupView group = fetchGroup(client, name);
+            GroupSettings current = group.settings();
+            PolicyPatch defaults = group.defaultPolicy();
+            if (current == null || defaults == null) {
+                return new GroupOutcome(
+                        name,
+                        changes,
+                        "the group is not adopted yet (hactl group show " + name
+                                + " shows what adoption is waiting for)");
             }
+            GroupDiff difference = GroupDiff.of(current, desired, defaults);
+            changes = difference.lines();
+            return new GroupOutcome(name, changes, dryRun ? "" : apply(client, name, difference, reasonText));
+        } catch (CliException e) {
+            if (e.exitCode() != ExitCode.NOT_FOUND && e.exitCode() != ExitCode.USAGE) {
+                throw e;
+            }
+            return new GroupOutcome(name, changes, String.valueOf(e.getMessage()));
         }
-        if (!problems.isEmpty()) {
-            throw new CliException(ExitCode.NOT_FOUND, String.join("\n", problems) + "\nnothing was changed");
-        }
-        return differences;
-    }
-
-    /** Fetches the current settings of a group. A group that is not adopted has none and is reported as not found. */
-    private static GroupSettings fetchSettings(AdminClient client, String name) throws CliException {
-        GroupSettings settings = fetchGroup(client, name).settings();
-        if (settings == null) {
-            throw new CliException(
-                    ExitCode.NOT_FOUND,
-                    "group '" + name + "' is not adopted yet (hactl group show " + name
-                            + " shows what adoption is waiting for)");
-        }
-        return settings;
     }
 
     /** Sends the changes until one is rejected. Returns the rejection message, or empty if all were accepted. */
@@ -184,25 +182,22 @@ final class GroupApplyCommand extends ArbiterCommand {
 
     private void print(GroupOutcome group) {
         TablePrinter printer = hactl().printer();
-        if (!group.changes().isEmpty()) {
+        if (!group.changes().isEmpty() || !group.rejected().isEmpty()) {
             out().println(printer.bold("Group " + group.name()));
-            group.changes().forEach(line -> out().println("  " + line));
         }
-        if (!group.rejected().isEmpty()) {
-            out().println("  ! " + printer.problem("rejected: " + group.rejected()));
-        }
+        group.changes().forEach(line -> out().println("  " + line));
+        group.rejected().lines().forEach(line -> out().println("  ! " + printer.problem("rejected: " + line)));
     }
 
-    private void printSummary(List<GroupOutcome> groups) {
-        long changedCount = groups.stream().filter(g -> !g.changes().isEmpty()).count();
+    private void printSummary(List<GroupOutcome> groups, int fileErrors) {
         long rejected = groups.stream().filter(g -> !g.rejected().isEmpty()).count();
-        out().println(groups.size() + " group(s): " + (changedCount - rejected)
-                + (dryRun ? " would change, " : " changed, ")
-                + (groups.size() - changedCount) + " unchanged"
-                + (rejected > 0
-                        ? ", " + rejected
-                                + " rejected (the other changes remain in effect; fix the file and apply it again)"
-                        : "")
+        long changed = groups.stream()
+                .filter(g -> g.rejected().isEmpty() && !g.changes().isEmpty())
+                .count();
+        out().println(groups.size() + " group(s): " + changed + (dryRun ? " would change, " : " changed, ")
+                + (groups.size() - changed - rejected) + " unchanged"
+                + (rejected > 0 ? ", " + rejected + " rejected" : "")
+                + (fileErrors > 0 ? "; " + fileErrors + " other error(s) in the files" : "")
                 + (dryRun ? "; nothing was changed" : ""));
     }
 }

@@ -7,6 +7,7 @@ import java.util.Objects;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.Function;
 import org.haarbiter.common.api.GroupSettings;
 import org.haarbiter.common.api.PolicyPatch;
 import org.haarbiter.common.api.TrafficClassSpec;
@@ -39,72 +40,73 @@ record GroupDiff(PolicyPatch policy, List<TrafficClassSpec> upserted, List<Strin
         }
     }
 
-    /** Computes the difference between the current and the desired settings. */
-    static GroupDiff of(GroupSettings current, GroupSettings desired) {
+    /**
+     * Computes the difference between the current and the desired settings.
+     *
+     * @param defaults the value of each setting that the desired policy omits
+     */
+    static GroupDiff of(GroupSettings current, GroupSettings desired, PolicyPatch defaults) {
         List<Line> lines = new ArrayList<>();
-        PolicyPatch currentPolicy = current.policy();
-        PolicyPatch desiredPolicy = desired.policy();
+        PolicyComparison policies = new PolicyComparison(current.policy(), desired.policy(), defaults, lines);
         PolicyPatch policy = new PolicyPatch(
-                diffField(lines, "durability", currentPolicy.durability(), desiredPolicy.durability()),
-                diffField(lines, "max-lag-millis", currentPolicy.maxLagMillis(), desiredPolicy.maxLagMillis()),
-                diffField(
+                policies.diff("durability", PolicyPatch::durability),
+                policies.diff("max-lag-millis", PolicyPatch::maxLagMillis),
+                policies.diff("max-lag-transactions", PolicyPatch::maxLagTransactions),
+                policies.diff("on-no-sync-replica", PolicyPatch::onNoSyncReplica),
+                policies.diff("priority", PolicyPatch::priority),
+                policies.diff("drills", PolicyPatch::drills),
+                policies.diff("site-policy", PolicyPatch::sitePolicy),
+                policies.diff("catch-up-timeout-millis", PolicyPatch::catchUpTimeoutMillis),
+                diffPriorities(
                         lines,
-                        "max-lag-transactions",
-                        currentPolicy.maxLagTransactions(),
-                        desiredPolicy.maxLagTransactions()),
-                diffField(
-                        lines, "on-no-sync-replica", currentPolicy.onNoSyncReplica(), desiredPolicy.onNoSyncReplica()),
-                diffField(lines, "priority", currentPolicy.priority(), desiredPolicy.priority()),
-                diffField(lines, "drills", currentPolicy.drills(), desiredPolicy.drills()),
-                diffField(lines, "site-policy", currentPolicy.sitePolicy(), desiredPolicy.sitePolicy()),
-                diffField(
-                        lines,
-                        "catch-up-timeout-millis",
-                        currentPolicy.catchUpTimeoutMillis(),
-                        desiredPolicy.catchUpTimeoutMillis()),
-                diffPriorities(lines, currentPolicy.promotionPriorities(), desiredPolicy.promotionPriorities()),
-                diffField(lines, "rebuild", currentPolicy.rebuild(), desiredPolicy.rebuild()),
-                diffField(lines, "survive", currentPolicy.survive(), desiredPolicy.survive()));
+                        current.policy().promotionPriorities(),
+                        desired.policy().promotionPriorities()),
+                policies.diff("rebuild", PolicyPatch::rebuild),
+                policies.diff("survive", PolicyPatch::survive));
         List<TrafficClassSpec> upserted = new ArrayList<>();
         List<String> removed = new ArrayList<>();
-        if (desired.trafficClasses() != null) {
-            Map<String, TrafficClassSpec> before = byName(current.trafficClasses());
-            Map<String, TrafficClassSpec> after = byName(desired.trafficClasses());
-            TreeSet<String> names = new TreeSet<>(before.keySet());
-            names.addAll(after.keySet());
-            for (String name : names) {
-                TrafficClassSpec currentClass = before.get(name);
-                TrafficClassSpec desiredClass = after.get(name);
-                if (Objects.equals(currentClass, desiredClass)) {
-                    continue;
-                }
-                lines.add(new Line("class " + name, describe(currentClass), describe(desiredClass)));
-                if (desiredClass == null) {
-                    removed.add(name);
-                } else {
-                    upserted.add(desiredClass);
-                }
+        Map<String, TrafficClassSpec> before = byName(current.trafficClasses());
+        Map<String, TrafficClassSpec> after = byName(desired.trafficClasses());
+        TreeSet<String> names = new TreeSet<>(before.keySet());
+        names.addAll(after.keySet());
+        for (String name : names) {
+            TrafficClassSpec currentClass = before.get(name);
+            TrafficClassSpec desiredClass = after.get(name);
+            if (Objects.equals(currentClass, desiredClass)) {
+                continue;
+            }
+            lines.add(new Line("class " + name, describe(currentClass), describe(desiredClass)));
+            if (desiredClass == null) {
+                removed.add(name);
+            } else {
+                upserted.add(desiredClass);
             }
         }
         return new GroupDiff(policy, List.copyOf(upserted), List.copyOf(removed), List.copyOf(lines));
     }
 
+    private record PolicyComparison(PolicyPatch current, PolicyPatch desired, PolicyPatch defaults, List<Line> lines) {
+        /** The new value of a setting, which is added to the lines; null if it is unchanged. */
+        <T> @Nullable T diff(String setting, Function<PolicyPatch, @Nullable T> field) {
+            T value = field.apply(desired);
+            return diffField(lines, setting, field.apply(current), value == null ? field.apply(defaults) : value);
+        }
+    }
+
     /** The changed priorities; null if there are none. A member that is missing from the desired ones gets the default. */
     private static @Nullable SortedMap<String, Long> diffPriorities(
             List<Line> lines, @Nullable Map<String, Long> current, @Nullable Map<String, Long> desired) {
-        if (desired == null) {
-            return null;
-        }
+        Map<String, Long> after = desired == null ? Map.of() : desired;
         Map<String, Long> before = current == null ? Map.of() : current;
         TreeSet<String> members = new TreeSet<>(before.keySet());
-        members.addAll(desired.keySet());
+        members.addAll(after.keySet());
         TreeMap<String, Long> changes = new TreeMap<>();
         for (String member : members) {
             Long changed = diffField(
                     lines,
                     "promotion-priority of " + member,
                     before.getOrDefault(member, PolicyPatch.DEFAULT_PROMOTION_PRIORITY),
-                    desired.getOrDefault(member, PolicyPatch.DEFAULT_PROMOTION_PRIORITY));
+                    after.getOrDefault(member, PolicyPatch.DEFAULT_PROMOTION_PRIORITY));
             if (changed != null) {
                 changes.put(member, changed);
             }

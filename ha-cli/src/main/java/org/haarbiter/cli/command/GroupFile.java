@@ -4,10 +4,12 @@ import static org.haarbiter.common.model.text.EnumLabels.kebab;
 
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 import org.haarbiter.common.api.GroupSettings;
 import org.haarbiter.common.api.PolicyPatch;
 import org.haarbiter.common.api.TrafficClassSpec;
@@ -74,34 +76,67 @@ final class GroupFile {
     }
 
     /**
-     * Reads several files as one set of groups.
+     * What several files define.
      *
-     * @return the settings by group name
-     * @throws SettingsException with all errors of all files; a group that appears in two files is an error
+     * @param valid the settings of each group without an error, by name
+     * @param invalid the errors of each other group, by name
+     * @param fileErrors the errors outside any group
      */
-    static SortedMap<String, GroupSettings> read(List<Path> files) {
-        TreeMap<String, GroupSettings> groups = new TreeMap<>();
+    record Contents(
+            SortedMap<String, GroupSettings> valid, SortedMap<String, List<String>> invalid, List<String> fileErrors) {
+        List<String> allErrors() {
+            return Stream.concat(fileErrors.stream(), invalid.values().stream().flatMap(List::stream))
+                    .toList();
+        }
+
+        private void reject(String group, String error) {
+            invalid.computeIfAbsent(group, name -> new ArrayList<>()).add(error);
+        }
+    }
+
+    /** Reads several files as one set of groups. A group that appears in two files is invalid. */
+    static Contents read(List<Path> files) {
+        Contents contents = new Contents(new TreeMap<>(), new TreeMap<>(), new ArrayList<>());
         TreeMap<String, Path> origins = new TreeMap<>();
-        List<String> errors = new ArrayList<>();
         for (Path file : files) {
             try {
-                SettingsReader.literalFile(file).read(GroupFile::from).forEach((name, settings) -> {
-                    Path other = origins.putIfAbsent(name, file);
-                    if (other == null) {
-                        groups.put(name, settings);
-                    } else {
-                        errors.add(file + ": groups." + name + ": also defined in " + other
-                                + " (must be defined only once)");
-                    }
-                });
+                readFile(file, origins, contents);
             } catch (SettingsException e) {
-                errors.addAll(e.errors());
+                contents.fileErrors().addAll(e.errors());
             }
         }
-        if (!errors.isEmpty()) {
-            throw new SettingsException(errors, null);
+        contents.valid().keySet().removeAll(contents.invalid().keySet());
+        return contents;
+    }
+
+    private static void readFile(Path file, Map<String, Path> origins, Contents contents) {
+        List<Map.Entry<String, String>> errors = new ArrayList<>();
+        SortedMap<String, GroupSettings> groups = SettingsReader.literalFile(file)
+                .readDespiteErrors(GroupFile::from, (key, message) -> errors.add(Map.entry(key, message)));
+        int fileErrorsBefore = contents.fileErrors().size();
+        for (Map.Entry<String, String> error : errors) {
+            groups.keySet().stream()
+                    .filter(name -> (error.getKey() + ".").startsWith("groups." + name + "."))
+                    .max(Comparator.comparingInt(String::length))
+                    .ifPresentOrElse(
+                            name -> contents.reject(name, error.getValue()),
+                            () -> contents.fileErrors().add(error.getValue()));
         }
-        return groups;
+        // Without its misspelled defaults, every group of the file would lose those settings.
+        boolean unusable = contents.fileErrors().size() > fileErrorsBefore;
+        groups.forEach((name, settings) -> {
+            Path other = origins.putIfAbsent(name, file);
+            if (other != null) {
+                contents.reject(
+                        name,
+                        file + ": groups." + name + ": also defined in " + other + " (must be defined only once)");
+            } else if (unusable) {
+                contents.reject(
+                        name,
+                        file + ": groups." + name + ": skipped, because the file has an error outside its groups");
+            }
+            contents.valid().put(name, settings);
+        });
     }
 
     static SortedMap<String, GroupSettings> from(SettingsSection root) {
@@ -125,7 +160,7 @@ final class GroupFile {
         return new GroupSettings(policy, section.has("traffic-classes") ? classes(section) : null);
     }
 
-    /** Whether the group may have a lag limit. An omitted limit stays unchanged, so it may already be set. */
+    /** Whether the group may have a lag limit. An omitted limit has the masters' default, which may be one. */
     private static boolean mayHaveLagLimit(PolicyPatch policy) {
         Long millis = policy.maxLagMillis();
         Long transactions = policy.maxLagTransactions();

@@ -96,7 +96,7 @@ class GroupApplyTest {
                 .contains("any, prefer-same, same-only");
         hactl("group", "set", "orders", "--promotion-priority", "db-2=10", "--catch-up-timeout-millis", "0", REASON);
         String file = file(
-                "sites.yaml", "groups: {orders: {site-policy: prefer-same, members: {db-3: {promotion-priority: 0}}}}");
+                "sites.yaml", "groups: {orders: {site-policy: prefer-same, catch-up-timeout-millis: 0, members: {db-3: {promotion-priority: 0}}}}");
         assertThat(hactl("group", "apply", "-f", file, REASON).out())
                 .contains("site-policy: any -> prefer-same", "of db-2: 10 -> 100", "of db-3: 100 -> 0");
         assertThat(hactl("topology", "orders").out())
@@ -105,25 +105,85 @@ class GroupApplyTest {
 
     @Test
     void readsSampleFile() {
-        assertThat(GroupFile.read(List.of(Path.of("..", "conf", "groups.yaml"))))
+        assertThat(GroupFile.read(List.of(Path.of("..", "conf", "groups.yaml"))).valid())
                 .hasSize(3);
     }
 
     @Test
-    void removesTrafficClassesMissingFromFile() throws IOException {
-        hactl("traffic-class", "set", "orders", "old", "--follow", "replicas", REASON);
-        String withoutClasses = file("no-classes.yaml", "groups: {orders: {priority: 5}}");
-        String otherClasses = file("none.yaml", "groups: {orders: {traffic-classes: {new: {follow: primary}}}}");
+    void omittedSettingsReturnToTheirDefaults() throws IOException {
+        JsonNode defaults =
+                hactl("group", "show", "orders", "-o", "json").json().path("settings");
+        String everything = file("everything.yaml", """
+                groups:
+                  orders:
+                    durability: bounded
+                    max-lag-millis: 5000
+                    max-lag-transactions: 7
+                    on-no-sync-replica: degrade
+                    priority: 1
+                    drills: kill
+                    site-policy: prefer-same
+                    catch-up-timeout-millis: 1
+                    rebuild: automatic
+                    survive: host
+                    members: {db-2: {promotion-priority: 10}}
+                    traffic-classes: {old: {follow: replicas}}
+                  items: {priority: 2}
+                """);
+        assertThat(hactl("group", "apply", "-f", everything, REASON).code()).isZero();
+        String nothing = file("nothing.yaml", "groups: {orders: {}}");
 
-        assertThat(hactl("group", "apply", "-f", withoutClasses, REASON).out()).contains("0 changed");
-        assertThat(hactl("group", "apply", "-f", otherClasses, REASON).out())
-                .contains("+ class new: follows primary", "- class old: follows replicas", "1 changed");
-        assertThat(hactl("group", "show", "orders", "-o", "json").json().at("/settings/trafficClasses"))
-                .hasSize(1);
+        HactlResult result = hactl("group", "apply", "-f", nothing, REASON);
+
+        assertThat(result.out()).contains("~ priority: 1 -> 5", "of db-2: 10 -> 100", "- class old: follows replicas");
+        assertThat(hactl("group", "show", "orders", "-o", "json").json().path("settings"))
+                .isEqualTo(defaults);
+        assertThat(priority("items")).as("a group that the file omits").isEqualTo(2);
+        assertThat(hactl("group", "apply", "-f", nothing, REASON).out()).contains("0 changed");
+    }
+
+    private int priority(String group) throws IOException {
+        return hactl("group", "show", group, "-o", "json")
+                .json()
+                .at("/settings/policy/priority")
+                .asInt();
     }
 
     @Test
-    void reportsAllErrorsAndChangesNothing() throws IOException {
+    void invalidGroupDoesNotBlockItsFile() throws IOException {
+        String file = file("groups.yaml", "groups: {items: {priority: 2, drils: kill}, orders: {priority: 1}}");
+
+        HactlResult result = hactl("group", "apply", "-f", file, REASON);
+
+        assertThat(result.code()).isEqualTo(1);
+        assertThat(result.out())
+                .contains("Group items\n  ! rejected: " + file + ":1: groups.items.drils: unknown")
+                .endsWith("2 group(s): 1 changed, 0 unchanged, 1 rejected\n");
+        assertThat(priority("orders")).isEqualTo(1);
+        assertThat(priority("items")).isEqualTo(5);
+        assertThat(hactl("group", "apply", "-f", file, "--dry-run").code()).isEqualTo(1);
+    }
+
+    @Test
+    void errorOutsideTheGroupsBlocksOnlyItsFile() throws IOException {
+        hactl("group", "set", "items", "--priority", "2", REASON);
+        String misspelled = file("a.yaml", "default: {priority: 2}\ngroups: {items: {}}");
+        String broken = file("b.yaml", "groups: {");
+        String valid = file("c.yaml", "groups: {orders: {priority: 1}}");
+
+        HactlResult result = hactl("group", "apply", "-f", misspelled, "-f", valid, REASON);
+
+        assertThat(result.code()).isEqualTo(1);
+        assertThat(result.out()).contains("default: unknown (did you mean defaults?)", "groups.items: skipped");
+        assertThat(priority("items")).isEqualTo(2);
+        assertThat(priority("orders")).isEqualTo(1);
+        HactlResult unreadable = hactl("group", "apply", "-f", broken, "-f", valid, REASON, "-o", "json");
+        assertThat(unreadable.code()).isEqualTo(1);
+        assertThat(unreadable.json().at("/errors/0").asText()).contains("must be valid YAML");
+    }
+
+    @Test
+    void reportsAllErrorsIfNoGroupIsValid() throws IOException {
         Path files = Files.createDirectory(directory.resolve("groups"));
         Files.writeString(files.resolve("a.yaml"), """
                 groups:
@@ -136,7 +196,7 @@ class GroupApplyTest {
                 """);
         Files.writeString(files.resolve("b.yaml"), """
                 groups:
-                  users: {priority: 1}
+                  users: {priority: 0}
                   accounts_: {durability: bounded, max-lag-millis: 0, max-lag-transactions: 0}
                 """);
 
@@ -155,17 +215,17 @@ class GroupApplyTest {
     }
 
     @Test
-    void unknownGroupPreventsAllChanges() throws IOException {
-        String file = file("groups.yaml", "groups: {orders: {priority: 1}, users: {priority: 2}}");
+    void unknownOrDuplicateGroupDoesNotBlockTheOthers() throws IOException {
+        String file = file("groups.yaml", "groups: {accounts: {priority: 2}, orders: {priority: 1}}");
         String duplicate = file("again.yaml", "groups: {orders: {priority: 2}}");
 
         HactlResult result = hactl("group", "apply", "-f", file, REASON);
 
-        assertThat(result.code()).isEqualTo(5);
-        assertThat(result.err()).contains("users").contains("nothing was changed");
-        assertThat(hactl("log").out()).doesNotContain("policy-changed");
-        assertThat(hactl("group", "apply", "-f", file, "-f", duplicate, REASON).err())
+        assertThat(result.code()).isEqualTo(1);
+        assertThat(result.out()).contains("Group accounts\n  ! rejected: ", "1 changed, 0 unchanged, 1 rejected");
+        assertThat(hactl("group", "apply", "-f", file, "-f", duplicate, REASON).out())
                 .contains("groups.orders: also defined in " + file + " (must be defined only once)");
+        assertThat(priority("orders")).isEqualTo(1);
         assertThat(hactl("group", "apply", "-f", file).err()).contains("--reason: missing");
         assertThat(hactl("group", "apply", "-f", directory.resolve("none.yaml").toString(), REASON)
                         .err())

@@ -5,7 +5,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The operator-defined settings of a group. Current settings contain no null; in desired settings, null means
- * unchanged.
+ * the default.
  *
  * @param policy the group's durability policy and its priority in a mass failure
  * @param trafficClasses all its traffic classes, by name

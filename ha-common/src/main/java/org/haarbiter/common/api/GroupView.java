@@ -21,6 +21,7 @@ import org.jspecify.annotations.Nullable;
  * @param registration the group's registration; null if there is none, or the group is adopted
  * @param pause the pause that applies to the group; null if there is none
  * @param settings the configured or default settings; null until the group is adopted
+ * @param defaultPolicy the policy that the masters' settings give this group unless an operator changes it; null until it is adopted
  * @param scheduled the scheduled switchover; null if there is none
  * @param members sorted by name
  * @param dns the group's DNS records
@@ -41,6 +42,7 @@ public record GroupView(
         @Nullable RegistrationView registration,
         @Nullable PauseView pause,
         @Nullable GroupSettings settings,
+        @Nullable PolicyPatch defaultPolicy,
         @Nullable ScheduledView scheduled,
         List<MemberView> members,
         DnsNamesView dns,

@@ -10,10 +10,12 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.BiConsumer;
 import java.util.function.Function;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.haarbiter.common.model.text.ErrorText;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.snakeyaml.engine.v2.api.LoadSettings;
 import org.snakeyaml.engine.v2.api.lowlevel.Compose;
@@ -140,6 +142,26 @@ public final class SettingsReader {
      * @throws SettingsException with all errors, including unknown and duplicate keys
      */
     public <T> T read(Function<SettingsSection, T> builder) {
+        T settings = build(builder);
+        if (!errors.isEmpty()) {
+            throw exception(null);
+        }
+        return settings;
+    }
+
+    /**
+     * Like {@link #read}, for a file whose valid parts are useful without the others. The result has placeholders for invalid values.
+     *
+     * @param onError receives each error's full key and its message, in file order
+     * @throws SettingsException only if the builder rejects a placeholder
+     */
+    public <T> T readDespiteErrors(Function<SettingsSection, T> builder, BiConsumer<String, String> onError) {
+        T settings = build(builder);
+        sortedErrors().forEach(error -> onError.accept(error.key(), describe(error)));
+        return settings;
+    }
+
+    private <T> T build(Function<SettingsSection, T> builder) {
         T settings;
         try {
             settings = builder.apply(root);
@@ -151,19 +173,21 @@ public final class SettingsReader {
             throw exception(e);
         }
         List.copyOf(sections).forEach(SettingsSection::reportUnknownKeys);
-        if (!errors.isEmpty()) {
-            throw exception(null);
-        }
         return settings;
     }
 
     private SettingsException exception(@Nullable Throwable cause) {
-        List<String> texts = errors.stream()
+        return new SettingsException(sortedErrors().map(this::describe).toList(), cause);
+    }
+
+    private Stream<SettingError> sortedErrors() {
+        return errors.stream()
                 .sorted(Comparator.comparingInt(SettingError::line))
-                .map(error -> label + ":" + error.line() + ": " + error.key() + ": " + error.text())
-                .distinct()
-                .toList();
-        return new SettingsException(texts, cause);
+                .distinct();
+    }
+
+    private String describe(SettingError error) {
+        return label + ":" + error.line() + ": " + error.key() + ": " + error.text();
     }
 
     void add(SettingsSection section) {

@@ -207,6 +207,7 @@ final class GroupViewBuilder {
                 registration(),
                 Views.pauseView(observed.pause(), observed.pauseScope()),
                 group == null ? null : settings(group),
+                group == null ? null : toPatch(snapshot.defaultPolicy()),
                 scheduledSwitchover(),
                 members,
                 dns,
@@ -232,7 +233,6 @@ final class GroupViewBuilder {
     }
 
     private static GroupSettings settings(Group group) {
-        Policy policy = group.policy();
         List<TrafficClassSpec> classes = new ArrayList<>();
         group.dns().classes().forEach((name, trafficClass) -> {
             if (!trafficClass.equals(TrafficClass.REMOVED)) {
@@ -243,20 +243,22 @@ final class GroupViewBuilder {
                         Views.label(trafficClass.fallback())));
             }
         });
-        return new GroupSettings(
-                new PolicyPatch(
-                        Views.label(policy.durability()),
-                        policy.maxLagMillis(),
-                        policy.maxLagTransactions(),
-                        Views.label(policy.onNoSyncReplica()),
-                        (long) policy.priority(),
-                        Views.label(policy.drills()),
-                        policy.promotion().sitePolicy().label(),
-                        policy.promotion().catchUpTimeoutMillis(),
-                        policy.promotion().priorities(),
-                        Views.label(policy.rebuild()),
-                        Views.label(policy.survive())),
-                classes);
+        return new GroupSettings(toPatch(group.policy()), classes);
+    }
+
+    private static PolicyPatch toPatch(Policy policy) {
+        return new PolicyPatch(
+                Views.label(policy.durability()),
+                policy.maxLagMillis(),
+                policy.maxLagTransactions(),
+                Views.label(policy.onNoSyncReplica()),
+                (long) policy.priority(),
+                Views.label(policy.drills()),
+                policy.promotion().sitePolicy().label(),
+                policy.promotion().catchUpTimeoutMillis(),
+                policy.promotion().priorities(),
+                Views.label(policy.rebuild()),
+                Views.label(policy.survive()));
     }
 
     WhyView explain() {

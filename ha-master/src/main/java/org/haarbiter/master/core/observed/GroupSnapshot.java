@@ -8,6 +8,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Function;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 import org.haarbiter.common.model.ClusterNode;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MemberReport;
@@ -200,11 +201,26 @@ public record GroupSnapshot(
             policy = registered.policy();
             namesRebuild = registered.namesRebuild();
         }
-        long sites = reports.values().stream()
-                .map(member -> member.report().site())
-                .distinct()
-                .count();
-        return kind.gtidBased() && policy.survive().coversSite(sites > 1) && !namesRebuild
+        return withRebuildDefault(
+                policy,
+                kind,
+                namesRebuild,
+                reports.values().stream().map(member -> member.report().site()));
+    }
+
+    /** The policy that the masters' settings would give the adopted group now. It does not depend on which members are reachable. */
+    public Policy defaultPolicy() {
+        ReplicationProtocol kind = adopted().protocol();
+        return withRebuildDefault(
+                settings.policies().of(kind),
+                kind,
+                settings.policies().namesRebuild(),
+                adopted().members().values().stream().map(Member::site));
+    }
+
+    private static Policy withRebuildDefault(
+            Policy policy, ReplicationProtocol kind, boolean namesRebuild, Stream<String> sites) {
+        return kind.gtidBased() && policy.survive().coversSite(sites.distinct().count() > 1) && !namesRebuild
                 ? policy.withRebuild(RebuildPolicy.AUTOMATIC)
                 : policy;
     }
