@@ -75,7 +75,7 @@ dns:                                # omit this section if the arbiter manages n
   # provider: rfc2136               # rfc2136 (BIND, Knot, PowerDNS) | zone-file | embedded
   zone: db.example
   update-server: "10.0.9.53:53"     # the single server that receives updates; addresses only, no host names
-  authoritative-servers: ["10.0.9.53:53", "10.0.9.54:53"]   # a switch is complete when all return the new records
+  authoritative-servers: ["10.0.9.53:53", "10.0.9.54:53"]   # a switch is complete when all that respond return the new records
   key-file: /etc/ha-arbiter/zone-key.yaml   # 'user: KEY-NAME' and 'password: BASE64', readable by its owner only
   # algorithm: hmac-sha256
   # write-name: "{group}-rw"        # resolves to the primary

@@ -2,6 +2,7 @@ package org.haarbiter.cli.command;
 
 import static org.haarbiter.cli.client.AdminClient.urlEncode;
 
+import java.util.List;
 import java.util.Optional;
 import java.util.function.BiPredicate;
 import java.util.function.Predicate;
@@ -11,6 +12,7 @@ import org.haarbiter.cli.client.AdminClient;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.AuditLogView;
 import org.haarbiter.common.api.CommandResult;
+import org.haarbiter.common.api.DnsNamesView;
 import org.haarbiter.common.api.EventView;
 import org.haarbiter.common.api.GroupView;
 import org.haarbiter.common.api.MemberView;
@@ -123,13 +125,24 @@ abstract class AwaitSwitchCommand extends MutatingCommand {
             if (!outageSummary.isEmpty()) {
                 out().println(outageSummary);
             }
-            out().println(view.primary() + " is writable at epoch " + view.epoch()
-                    + (view.dns().state().equals("served") ? "; all DNS servers are updated" : ""));
+            out().println(view.primary() + " is writable at epoch " + view.epoch() + dnsSummary(view.dns()));
             if (switchView != null && !switchView.safety().proof().isEmpty()) {
                 out().println(switchView.safety().proof());
             }
         }
         return ExitCode.OK;
+    }
+
+    private static String dnsSummary(DnsNamesView dns) {
+        if (!dns.state().equals("served")) {
+            return "";
+        }
+        List<String> unreachable = dns.servers().stream()
+                .filter(server -> server.state().equals("unreachable"))
+                .map(DnsNamesView.Server::server)
+                .toList();
+        return "; all DNS servers are updated"
+                + (unreachable.isEmpty() ? "" : ", apart from the unreachable " + String.join(", ", unreachable));
     }
 
     private static String abortMessage(SwitchView switchView) {

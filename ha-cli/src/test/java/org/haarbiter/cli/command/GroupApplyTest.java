@@ -96,7 +96,8 @@ class GroupApplyTest {
                 .contains("any, prefer-same, same-only");
         hactl("group", "set", "orders", "--promotion-priority", "db-2=10", "--catch-up-timeout-millis", "0", REASON);
         String file = file(
-                "sites.yaml", "groups: {orders: {site-policy: prefer-same, catch-up-timeout-millis: 0, members: {db-3: {promotion-priority: 0}}}}");
+                "sites.yaml",
+                "groups: {orders: {site-policy: prefer-same, catch-up-timeout-millis: 0, members: {db-3: {promotion-priority: 0}}}}");
         assertThat(hactl("group", "apply", "-f", file, REASON).out())
                 .contains("site-policy: any -> prefer-same", "of db-2: 10 -> 100", "of db-3: 100 -> 0");
         assertThat(hactl("topology", "orders").out())

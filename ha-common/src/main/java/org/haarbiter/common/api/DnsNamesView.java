@@ -5,10 +5,10 @@ import java.util.List;
 /**
  * A group's DNS records.
  *
- * @param state {@code served} (every authoritative server serves the current epoch), {@code pending} or {@code none}
+ * @param state {@code served} (at least one authoritative server responds, and all that do serve the current epoch), {@code pending} or {@code none}
  *     (the arbiter does not manage DNS for the group)
  * @param epoch the epoch of the desired records; 0 if there are none
- * @param publishedEpoch the latest epoch verified on every server
+ * @param publishedEpoch the latest epoch that was served
  * @param detail while pending, the cause and the remedy
  * @param desired the desired names and their addresses
  * @param servers the verification result of each authoritative server

@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  *     operator; null for a switchover
  * @param failoverMillis the time from then until a primary was writable; for a switchover, the write pause. Null if the total is null
  * @param lowerBound true if the outage may have been longer than stated
- * @param dnsDelayMillis how much later than the end of the outage every DNS server was seen to serve the new address. It is not part of
+ * @param dnsDelayMillis how much later than the end of the outage the DNS servers were seen to serve the new address. It is not part of
  *     the total. Null if unknown
  */
 public record OutageView(

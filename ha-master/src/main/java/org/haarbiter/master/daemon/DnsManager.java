@@ -251,6 +251,11 @@ final class DnsManager implements AutoCloseable {
         return problems;
     }
 
+    /** The problems of the authoritative servers; empty unless this master is the leader. */
+    List<Problem> serverProblems() {
+        return publisher == null ? List.of() : publisher.serverProblems();
+    }
+
     /** The state of a group's DNS records; null if it has none or this master is not the leader. */
     DnsPublisher.@Nullable PublishStatus status(String group) {
         return publisher == null ? null : publisher.status(group);

@@ -118,7 +118,7 @@ final class MasterMetrics {
                 .register(registry);
         dnsPending = Gauge.build(
                         "ha_dns_pending",
-                        "1 until every DNS server serves the group's records, otherwise 0; leader only")
+                        "1 while a DNS server returns outdated records of the group, their update fails, or no server responds, otherwise 0; leader only")
                 .labelNames("group")
                 .register(registry);
         dnsServerBehind = Gauge.build(

@@ -624,6 +624,7 @@ public final class MasterNode implements AutoCloseable {
         List<Problem> problems = new ArrayList<>(problems());
         if (settings.self().raft().equals(log.leader())) {
             problems.addAll(peerProblems.problems());
+            problems.addAll(dns.serverProblems());
             if (settings.masters().size() > 1 && log.members().size() == 1) {
                 problems.add(Problem.warning(
                                 ProblemCode.SINGLE_VOTER,

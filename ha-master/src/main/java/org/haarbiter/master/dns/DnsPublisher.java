@@ -17,8 +17,10 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.function.IntToLongFunction;
+import java.util.stream.Stream;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.text.ErrorText;
+import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.dns.DesiredRecords;
 import org.haarbiter.dns.DnsProvider;
@@ -29,7 +31,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Publishes each group's desired DNS records, and retries until every authoritative server serves them. It has its own
+ * Publishes each group's desired DNS records, and retries until they are {@linkplain DnsProvider#isServed served}. It has its own
  * threads and never delays a decision. Only the leader publishes.
  *
  * <p>Work starts immediately if a thread is free; otherwise the next free thread takes it as one batch. So a mass
@@ -72,7 +74,7 @@ public final class DnsPublisher implements AutoCloseable {
         }
 
         /**
-         * The names that must not exist and that no server serves. Empty until all servers serve the desired records.
+         * The names that must not exist and that no server serves. Empty until the desired records are served.
          */
         public SortedSet<String> removedNames() {
             TreeSet<String> removedNames = new TreeSet<>();
@@ -95,7 +97,7 @@ public final class DnsPublisher implements AutoCloseable {
     /** The next step for a group; the first constant is the most urgent. */
     private enum Step {
         UPDATE,
-        /** Reads the records back until every server serves an update. */
+        /** Reads the records back until an update is served. */
         READ,
         /** Periodically verifies records that were last seen as served. */
         CHECK
@@ -164,6 +166,9 @@ public final class DnsPublisher implements AutoCloseable {
 
     /** For each server, the number of groups whose desired records it does not serve. */
     private final TreeMap<String, Integer> behindByServer = new TreeMap<>();
+
+    /** Why a server gave no usable response to its latest read-back, by server. */
+    private final TreeMap<String, String> unreachableServers = new TreeMap<>();
 
     /**
      * Creates an idle publisher.
@@ -309,9 +314,8 @@ public final class DnsPublisher implements AutoCloseable {
         return desired;
     }
 
-    private static PublishStatus toStatus(DesiredRecords desired, List<VerificationResult> results) {
-        boolean served =
-                !results.isEmpty() && results.stream().allMatch(r -> r.state() == VerificationResult.State.MATCHES);
+    private PublishStatus toStatus(DesiredRecords desired, List<VerificationResult> results) {
+        boolean served = provider.isServed(results);
         return new PublishStatus(desired, served, served ? "" : firstProblem(results), results);
     }
 
@@ -333,6 +337,7 @@ public final class DnsPublisher implements AutoCloseable {
         synchronized (tasks) {
             tasks.clear();
             behindByServer.clear();
+            unreachableServers.clear();
             queues.values().forEach(ArrayDeque::clear);
         }
     }
@@ -364,6 +369,30 @@ public final class DnsPublisher implements AutoCloseable {
         adjustBehind(task.status, -1);
         task.status = status;
         adjustBehind(status, 1);
+        for (VerificationResult result : status == null ? List.<VerificationResult>of() : status.results()) {
+            if (result.state() == VerificationResult.State.UNREACHABLE) {
+                unreachableServers.put(result.server(), result.detail());
+            } else {
+                unreachableServers.remove(result.server());
+            }
+        }
+        if (tasks.isEmpty()) {
+            unreachableServers.clear();
+        }
+    }
+
+    /** One problem for each server that does not respond, however many groups there are. */
+    public List<Problem> serverProblems() {
+        synchronized (tasks) {
+            return unreachableServers.entrySet().stream()
+                    .map(server -> Problem.warning(
+                                    ProblemCode.DNS_SERVER_UNREACHABLE,
+                                    Problem.withPeriod(
+                                            "The DNS records there cannot be verified: " + server.getValue()),
+                                    "Start that DNS server, or check the network path to it.")
+                            .withSubject(server.getKey()))
+                    .toList();
+        }
     }
 
     private void adjustBehind(@Nullable PublishStatus status, int sign) {
@@ -620,12 +649,12 @@ public final class DnsPublisher implements AutoCloseable {
     }
 
     private static String firstProblem(List<VerificationResult> results) {
-        for (VerificationResult result : results) {
-            if (result.state() != VerificationResult.State.MATCHES) {
-                return result.server() + ": " + result.detail();
-            }
-        }
-        return "no authoritative server is configured";
+        // A wrong answer matters more than a missing one.
+        return Stream.of(VerificationResult.State.DIFFERS, VerificationResult.State.UNREACHABLE)
+                .flatMap(state -> results.stream().filter(result -> result.state() == state))
+                .map(result -> result.server() + ": " + result.detail())
+                .findFirst()
+                .orElse("no authoritative server is configured");
     }
 
     /**

@@ -118,6 +118,66 @@ class DnsPublisherTest {
         assertThat(dns.addresses("rw.orders")).containsExactly("10.0.0.2");
     }
 
+    /** A zone with a second server, whose state the test sets. */
+    private final class TwoServers implements DnsProvider {
+        volatile VerificationResult.State second = VerificationResult.State.UNREACHABLE;
+
+        @Override
+        public String name() {
+            return "two servers";
+        }
+
+        @Override
+        public List<PublishOutcome> publish(List<DesiredRecords> desired, Duration timeout) {
+            return dns.publish(desired, timeout);
+        }
+
+        @Override
+        public List<List<VerificationResult>> readBack(List<DesiredRecords> desired, Duration timeout) {
+            return dns.readBack(desired, timeout).stream()
+                    .map(first -> List.of(first.get(0), new VerificationResult("ns2:53", second, "as the test says")))
+                    .toList();
+        }
+
+        @Override
+        public void close() {}
+    }
+
+    @Test
+    void unreachableServerIsOneProblemAndOnlyWrongAnswersArePending() {
+        TwoServers servers = new TwoServers();
+        try (DnsPublisher two = new DnsPublisher(servers, Duration.ofSeconds(1), 50, status -> {})) {
+            two.publish(desired("shop-0", 1, "10.0.0.1"));
+            two.publish(desired("shop-1", 1, "10.0.0.2"));
+            await("served without the second server", () -> allServed(two, "shop-", 2));
+            assertThat(two.serverProblems())
+                    .singleElement()
+                    .returns(ProblemCode.DNS_SERVER_UNREACHABLE, Problem::code)
+                    .returns("ns2:53", Problem::subject);
+
+            dns.setBehavior(Behavior.UNREACHABLE);
+            await("pending without any server", () -> !isServed(two, "shop-0"));
+            dns.setBehavior(Behavior.NORMAL);
+            await("served again", () -> allServed(two, "shop-", 2));
+
+            servers.second = VerificationResult.State.DIFFERS;
+            await("pending with a wrong answer", () -> !isServed(two, "shop-0"));
+            await("both servers respond", () -> two.serverProblems().isEmpty());
+        }
+    }
+
+    @Test
+    void zoneFileDoesNotStandInForItsServers(@TempDir Path directory) {
+        VerificationResult matches = new VerificationResult("a", VerificationResult.State.MATCHES, "");
+        VerificationResult silent = new VerificationResult("b", VerificationResult.State.UNREACHABLE, "no response");
+        try (ZoneFileProvider provider = hostsFile(directory.resolve("hosts"), List.of("true"))) {
+            assertThat(provider.isServed(List.of(matches))).isTrue();
+            assertThat(provider.isServed(List.of(matches, silent, matches))).isTrue();
+            assertThat(provider.isServed(List.of(matches, silent))).isFalse();
+            assertThat(provider.isServed(List.of(silent, matches))).isFalse();
+        }
+    }
+
     /** A provider whose updates and verifications a test can block, and which records its batch sizes. */
     private static final class BlockingDns implements DnsProvider {
         private final MemoryDns dns = new MemoryDns("db.test.");

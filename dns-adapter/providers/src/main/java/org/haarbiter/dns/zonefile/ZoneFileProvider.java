@@ -167,6 +167,13 @@ public final class ZoneFileProvider implements DnsProvider {
         return results;
     }
 
+    /** {@inheritDoc} The file must match, and does not stand in for the servers. */
+    @Override
+    public boolean isServed(List<VerificationResult> results) {
+        return results.get(0).state() == VerificationResult.State.MATCHES
+                && (results.size() == 1 || DnsProvider.super.isServed(results.subList(1, results.size())));
+    }
+
     private VerificationResult verifyFile(@Nullable ManagedBlock block, String error, DesiredRecords desired) {
         String location = settings.file().toString();
         if (block == null) {

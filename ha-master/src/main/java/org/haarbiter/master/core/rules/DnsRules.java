@@ -20,14 +20,14 @@ final class DnsRules {
         if (snapshot.observations().dnsEpoch() != group.epoch() || group.dns().publishedEpoch() >= group.epoch()) {
             return new Skip(
                     group.dns().publishedEpoch() >= group.epoch()
-                            ? "every DNS server shows epoch " + group.epoch()
+                            ? "DNS shows epoch " + group.epoch()
                             : "DNS still shows epoch " + group.dns().publishedEpoch());
         }
         TreeMap<String, Long> durations =
                 new TreeMap<>(Map.of("dns", snapshot.observations().dnsMicros()));
         return new Fire(
                 new DnsPublished(group.name(), group.epoch(), durations, snapshot.timestampMillis()),
-                "every DNS server shows epoch " + group.epoch());
+                "DNS shows epoch " + group.epoch());
     }
 
     /** {@link Rule#TRAFFIC_CLASS_REMOVED}. */

@@ -84,7 +84,7 @@ public enum Rule {
             Scope.NOT_SHARDS,
             CandidateSelector::check),
     DNS_PUBLISHED(
-            "The DNS part of a switch is complete when every authoritative server shows the new epoch.",
+            "The DNS part of a switch is complete when every authoritative server that responds shows the new epoch.",
             DnsRules::checkPublished),
     TRAFFIC_CLASS_REMOVED(
             "A removed traffic class is deleted once its records are gone from every DNS server.",

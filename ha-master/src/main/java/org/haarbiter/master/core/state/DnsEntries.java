@@ -34,9 +34,7 @@ public final class DnsEntries {
             if (current.dns().publishedEpoch() >= epoch) {
                 return null;
             }
-            return GroupChange.of(
-                            current.withPublishedEpoch(epoch),
-                            "every DNS server shows " + current.primary() + " as primary")
+            return GroupChange.of(current.withPublishedEpoch(epoch), "DNS shows " + current.primary() + " as primary")
                     .withFacts(null, null, phaseMicros);
         }
     }
