@@ -120,6 +120,6 @@ tls:                                # mutual TLS with agents and between masters
 access:                             # access control for the admin port; required with tls
   certificates: {alice: admin, "OU=dba": operator, prometheus: viewer}   # by a name in the certificate, or its organizational unit
   # tokens-file: /etc/ha-arbiter/tokens   # lines of NAME ROLE SHA256-OF-TOKEN, readable by its owner only; changes apply immediately
-  # anonymous-metrics: false        # if true, /metrics needs no authentication, like /health and /leader
+  # anonymous-metrics: false        # if true, /metrics and /v1/targets need no authentication
 
 # allow-plaintext: true             # for a trial, instead of tls and access: every client that reaches a port controls all groups

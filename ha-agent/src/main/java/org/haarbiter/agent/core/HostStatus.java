@@ -4,6 +4,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.SortedMap;
 import org.haarbiter.common.model.ConnectivityFailure;
+import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.PreparationStatus;
 import org.haarbiter.common.model.Problem;
@@ -17,6 +18,7 @@ import org.jspecify.annotations.Nullable;
  * The parts of a {@link MemberReport} that the agent's daemon determines outside the core and the engine's probes.
  *
  * @param switchoverRequest why the member should not be the primary
+ * @param metrics where other hosts can read the agent's metrics; null if they cannot
  * @param connectivityFailures the members that the server could not replicate from, by name
  * @param blockers promotion blockers in addition to the engine's
  * @param problems problems in addition to those of the engine and the core
@@ -27,6 +29,7 @@ public record HostStatus(
         @Nullable PreparationStatus preparation,
         VirtualIpStatus virtualIps,
         SwitchoverRequest switchoverRequest,
+        @Nullable HostPort metrics,
         SortedMap<String, ConnectivityFailure> connectivityFailures,
         List<Problem> blockers,
         List<Problem> problems) {
@@ -37,6 +40,7 @@ public record HostStatus(
             null,
             VirtualIpStatus.NONE,
             SwitchoverRequest.NONE,
+            null,
             Collections.emptySortedMap(),
             List.of(),
             List.of());

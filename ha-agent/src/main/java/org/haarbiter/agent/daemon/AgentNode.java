@@ -102,6 +102,7 @@ public final class AgentNode implements AutoCloseable {
     private final int switchoverIdleMillis;
     private final Queue<SwitchoverRequest> plannedStops = new ConcurrentLinkedQueue<>();
     private volatile @Nullable AnnouncedStop announcedStop;
+    private volatile @Nullable HostPort metricsAddress;
     private final BeforeStopCheck beforeStopCheck = new BeforeStopCheck();
     private final LeaseHandoverFile leaseHandover;
     private final MarkerFile completenessFile;
@@ -371,6 +372,11 @@ public final class AgentNode implements AutoCloseable {
         loop.post(() -> core.setLastRenewalBound(nanos));
     }
 
+    /** Sets the address that the masters give to Prometheus; null for none. Thread-safe. */
+    public void announceMetrics(@Nullable HostPort address) {
+        metricsAddress = address;
+    }
+
     /** The health checks for load balancers. */
     HealthChecks healthChecks(MemberIdentity identity, Timing timing) {
         int staleMillis = Math.max(MIN_STALE_MILLIS, 2 * timing.heartbeatTimeoutMillis() + timing.probeTimeoutMillis());
@@ -564,6 +570,7 @@ public final class AgentNode implements AutoCloseable {
                 preparation.status(server.instance()),
                 virtualIps == null ? VirtualIpStatus.NONE : virtualIps.status(),
                 switchoverRequest(server),
+                metricsAddress,
                 connectivityChecker.connectivityFailures(),
                 blockers,
                 problems);

@@ -70,6 +70,17 @@ public record AgentSettings(
         return SettingsReader.file(file).read(AgentSettings::from);
     }
 
+    /** Where other hosts can read the metrics; null if they cannot. */
+    @Nullable
+    HostPort advertisedMetrics() {
+        HostPort own = identity.agent();
+        if (metrics == null || (metrics.onLoopback() && !own.onLoopback())) {
+            return null;
+        }
+        InetAddress literal = NetUtil.createInetAddressFromIpAddressString(metrics.host());
+        return literal != null && literal.isAnyLocalAddress() ? new HostPort(own.host(), metrics.port()) : metrics;
+    }
+
     /** True if a running agent can adopt these settings: they differ at most in the status listeners and the log. */
     boolean needsNoRestartFrom(AgentSettings running) {
         return running.equals(new AgentSettings(

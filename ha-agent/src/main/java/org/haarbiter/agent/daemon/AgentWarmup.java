@@ -160,6 +160,7 @@ final class AgentWarmup {
                     null,
                     VirtualIpStatus.NONE,
                     SwitchoverRequest.NONE,
+                    SELF,
                     new TreeMap<>(),
                     List.of(),
                     List.of());

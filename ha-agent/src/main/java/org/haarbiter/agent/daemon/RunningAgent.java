@@ -3,7 +3,6 @@ package org.haarbiter.agent.daemon;
 import io.prometheus.client.CollectorRegistry;
 import java.io.IOException;
 import java.net.InetSocketAddress;
-import java.net.URI;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -17,6 +16,7 @@ import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.process.HostLock;
 import org.haarbiter.agent.process.ProcessTable;
 import org.haarbiter.common.http.HttpListener.Reply;
+import org.haarbiter.common.http.HttpListener.Request;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.SwitchoverRequest;
 import org.haarbiter.common.ratelimit.ConnectionLimits;
@@ -116,6 +116,7 @@ final class RunningAgent {
             throw e;
         }
         node.setLastRenewalBound(renewalNanos);
+        node.announceMetrics(settings.advertisedMetrics());
     }
 
     /**
@@ -191,6 +192,7 @@ final class RunningAgent {
             return false;
         }
         metrics.moveTo(changed.metrics());
+        node.announceMetrics(changed.advertisedMetrics());
         health.moveTo(changed.health());
         return true;
     }
@@ -206,7 +208,7 @@ final class RunningAgent {
         return node.loop().handedOverLease();
     }
 
-    private Function<URI, Reply> metricsRoutes() {
+    private Function<Request, Reply> metricsRoutes() {
         CollectorRegistry registry = new CollectorRegistry();
         new AgentMetrics(node).register(registry);
         TlsContext tls = masters.tls();
@@ -217,7 +219,7 @@ final class RunningAgent {
         return StatusRoutes.metrics(registry, node.loop()::joinProgress);
     }
 
-    private Function<URI, Reply> healthRoutes() {
+    private Function<Request, Reply> healthRoutes() {
         return StatusRoutes.health(node.healthChecks(settings.identity(), settings.timing()));
     }
 
@@ -233,11 +235,11 @@ final class RunningAgent {
     /** An optional listener, whose address may change while the agent runs. */
     private static final class StatusPort {
         private final String name;
-        private final Supplier<Function<URI, Reply>> routes;
+        private final Supplier<Function<Request, Reply>> routes;
         private @Nullable HostPort address;
         private volatile @Nullable StatusListener listener;
 
-        StatusPort(String name, Supplier<Function<URI, Reply>> routes) {
+        StatusPort(String name, Supplier<Function<Request, Reply>> routes) {
             this.name = name;
             this.routes = routes;
         }

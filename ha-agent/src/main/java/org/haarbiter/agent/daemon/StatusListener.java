@@ -3,7 +3,6 @@ package org.haarbiter.agent.daemon;
 import com.google.protobuf.ByteString;
 import java.io.IOException;
 import java.net.InetSocketAddress;
-import java.net.URI;
 import java.util.Set;
 import java.util.function.Function;
 import org.haarbiter.common.http.HttpListener;
@@ -27,7 +26,7 @@ final class StatusListener implements AutoCloseable {
     private static final String TEXT = "text/plain; charset=utf-8";
 
     private final String name;
-    private final Function<URI, Reply> handler;
+    private final Function<Request, Reply> handler;
     private final RateLimiter rateLimiter;
     private final int perSecond;
     private final HttpListener listener;
@@ -39,10 +38,10 @@ final class StatusListener implements AutoCloseable {
      * @param address the address to listen on; port 0 selects any free port
      * @param burst the maximum request burst from one address; 1 or more
      * @param perSecond the sustained request rate per address; 1 or more
-     * @param handler builds the response for a URI; called on any thread
+     * @param handler builds the response; called on any thread
      * @throws IOException if the address cannot be bound; the message includes the address
      */
-    StatusListener(String name, InetSocketAddress address, int burst, int perSecond, Function<URI, Reply> handler)
+    StatusListener(String name, InetSocketAddress address, int burst, int perSecond, Function<Request, Reply> handler)
             throws IOException {
         this.name = name;
         this.handler = handler;
@@ -80,7 +79,7 @@ final class StatusListener implements AutoCloseable {
             return new Reply(405, TEXT, "must be GET, HEAD or OPTIONS\n").with("Allow", "GET, HEAD, OPTIONS");
         }
         try {
-            Reply reply = handler.apply(request.uri());
+            Reply reply = handler.apply(request);
             return request.method().equals("HEAD")
                     ? new Reply(reply.status(), reply.contentType(), ByteString.EMPTY, reply.headers())
                     : reply;

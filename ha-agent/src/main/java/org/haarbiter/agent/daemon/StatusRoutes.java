@@ -2,23 +2,31 @@ package org.haarbiter.agent.daemon;
 
 import com.fasterxml.jackson.core.io.JsonStringEncoder;
 import io.prometheus.client.CollectorRegistry;
+import java.io.UncheckedIOException;
+import java.net.InetAddress;
+import java.net.NetworkInterface;
+import java.net.SocketException;
 import java.net.URI;
 import java.util.Map;
 import java.util.StringJoiner;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.haarbiter.common.http.HttpListener.Reply;
+import org.haarbiter.common.http.HttpListener.Request;
 import org.haarbiter.common.http.MetricsText;
 import org.haarbiter.common.join.JoinProgress;
 import org.jspecify.annotations.Nullable;
 
 /** The request handlers of the agent's status listeners. Thread-safe. */
 final class StatusRoutes {
+    private static final String TEXT = "text/plain; charset=utf-8";
+
     private StatusRoutes() {}
 
     /** The health handler for load balancers. Returns a status code and a JSON object with the reason. */
-    static Function<URI, Reply> health(HealthChecks checks) {
-        return uri -> {
+    static Function<Request, Reply> health(HealthChecks checks) {
+        return request -> {
+            URI uri = request.uri();
             HealthChecks.Response response = checks.respond(uri.getPath(), uri.getRawQuery());
             return new Reply(response.status(), "application/json", json(response.body()));
         };
@@ -39,9 +47,23 @@ final class StatusRoutes {
     }
 
     /** The handler of the metrics port: Prometheus metrics for any path but {@link JoinProgress#PATH}. */
-    static Function<URI, Reply> metrics(CollectorRegistry registry, Supplier<JoinProgress> progress) {
-        return uri -> JoinProgress.PATH.equals(uri.getPath())
-                ? new Reply(200, "text/plain; charset=utf-8", progress.get().toText())
-                : new Reply(200, MetricsText.CONTENT_TYPE, MetricsText.of(registry));
+    static Function<Request, Reply> metrics(CollectorRegistry registry, Supplier<JoinProgress> progress) {
+        return request -> {
+            if (!JoinProgress.PATH.equals(request.uri().getPath())) {
+                return new Reply(200, MetricsText.CONTENT_TYPE, MetricsText.of(registry));
+            }
+            // The progress quotes the server's errors.
+            return isThisHost(request.remoteAddress().getAddress())
+                    ? new Reply(200, TEXT, progress.get().toText())
+                    : new Reply(403, TEXT, "only the agent's own host may read the progress\n");
+        };
+    }
+
+    private static boolean isThisHost(InetAddress address) {
+        try {
+            return address.isLoopbackAddress() || NetworkInterface.getByInetAddress(address) != null;
+        } catch (SocketException e) {
+            throw new UncheckedIOException(e);
+        }
     }
 }

@@ -108,11 +108,16 @@ final class AgentJoin {
                     HEADER + beforeStopUnit(layout, server.unit(), server.user()));
             changes.execute("systemctl", "daemon-reload");
             changes.execute("systemctl", "enable", "--now", layout.unit(), layout.beforeStopUnit());
-            conclude(layout.group(), client.isGroupAdopted(), accepted, joinedBefore);
+            conclude(layout.group(), host(client), client.isGroupAdopted(), accepted, joinedBefore);
         }
     }
 
-    private void conclude(String group, boolean adopted, boolean accepted, boolean joinedBefore) throws JoinException {
+    private String host(JoinClient client) {
+        return Objects.requireNonNullElse(options.text("--address"), client.localAddress());
+    }
+
+    private void conclude(String group, String host, boolean adopted, boolean accepted, boolean joinedBefore)
+            throws JoinException {
         String acceptance = "The agent runs, and is ignored until an admin runs on a master: hactl member accept "
                 + group + " " + member + " --reason ...";
         if (options.has("--dry-run")) {
@@ -135,7 +140,7 @@ final class AgentJoin {
             }
             if (!joinedBefore && !options.has("--no-wait")) {
                 changes.note("You can interrupt this command; the agent continues.");
-                JoinWatcher.watch(group, METRICS_PORT + portOffset, changes::note);
+                JoinWatcher.watch(group, new HostPort(host, METRICS_PORT + portOffset), changes::note);
             } else {
                 changes.note("'hactl check " + group + "' shows the progress.");
             }
@@ -202,17 +207,16 @@ final class AgentJoin {
     private AgentEnrollment install(
             JoinClient client, AgentLayout layout, ListeningProcess process, ServerSetup setup, JoinedServer server)
             throws IOException, JoinException {
-        String host = Objects.requireNonNullElse(options.text("--address"), client.localAddress());
+        String host = host(client);
         InetAddress address = InetAddress.getByName(host);
         if (!process.listensOn(address, server.port())) {
             throw new JoinException("The server does not listen on " + new HostPort(host, server.port()) + ", only on "
                     + process.addresses()
                     + ". The other members must reach it: use --address, or change the server's bind address.");
         }
-        for (int port : List.of(AGENT_PORT, BACKUP_PORT, HEALTH_PORT)) {
+        for (int port : List.of(AGENT_PORT, BACKUP_PORT, METRICS_PORT, HEALTH_PORT)) {
             requireFree(address, port + portOffset);
         }
-        requireFree(InetAddress.getLoopbackAddress(), METRICS_PORT + portOffset);
 
         String dropIn = dropIn(layout, process, setup);
 
@@ -365,7 +369,7 @@ final class AgentJoin {
         root.put("address", new HostPort(host, setup.port()).toString());
         root.put("agent-address", new HostPort(host, AGENT_PORT + portOffset).toString());
         root.put("health", new HostPort(host, HEALTH_PORT + portOffset).toString());
-        root.put("metrics", "127.0.0.1:" + (METRICS_PORT + portOffset));
+        root.put("metrics", new HostPort(host, METRICS_PORT + portOffset).toString());
         root.put(
                 "masters", enrollment.masters().stream().map(HostPort::toString).toList());
         root.put("state-directory", layout.stateDirectory().toString());

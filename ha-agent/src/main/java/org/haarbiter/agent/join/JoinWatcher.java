@@ -14,6 +14,7 @@ import org.haarbiter.common.join.JoinException;
 import org.haarbiter.common.join.JoinProgress;
 import org.haarbiter.common.join.JoinProgress.State;
 import org.haarbiter.common.model.text.ErrorText;
+import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.text.TextSanitizer;
 
 /** Shows the progress of a new member until it is a replica. Stateless. */
@@ -30,9 +31,9 @@ final class JoinWatcher {
 
     private JoinWatcher() {}
 
-    /** Watches the agent with this metrics port on the loopback address. */
-    static void watch(String group, int port, Consumer<String> out) throws JoinException {
-        watch(group, () -> fetch(port), () -> LockSupport.parkNanos(POLL.toNanos()), out);
+    /** Watches the agent with this metrics address. */
+    static void watch(String group, HostPort metrics, Consumer<String> out) throws JoinException {
+        watch(group, () -> fetch(metrics), () -> LockSupport.parkNanos(POLL.toNanos()), out);
     }
 
     /**
@@ -72,11 +73,10 @@ final class JoinWatcher {
         }
     }
 
-    private static JoinProgress fetch(int port) {
+    private static JoinProgress fetch(HostPort metrics) {
         try {
-            URLConnection connection = URI.create("http://127.0.0.1:" + port + JoinProgress.PATH)
-                    .toURL()
-                    .openConnection(Proxy.NO_PROXY);
+            URLConnection connection =
+                    URI.create("http://" + metrics + JoinProgress.PATH).toURL().openConnection(Proxy.NO_PROXY);
             connection.setConnectTimeout(TIMEOUT_MILLIS);
             connection.setReadTimeout(TIMEOUT_MILLIS);
             try (InputStream in = connection.getInputStream()) {
@@ -86,7 +86,7 @@ final class JoinWatcher {
             }
         } catch (IOException | IllegalArgumentException e) {
             return new JoinProgress(
-                    State.BLOCKED, "The agent does not respond on port " + port + " (" + ErrorText.of(e) + ").");
+                    State.BLOCKED, "The agent does not respond at " + metrics + " (" + ErrorText.of(e) + ").");
         }
     }
 }

@@ -80,6 +80,20 @@ class AgentSettingsTest {
         assertThat(read(text).needsNoRestartFrom(running)).isFalse();
     }
 
+    @ParameterizedTest
+    @CsvSource({
+        "10.9.0.21:9111, 10.9.0.21:9111",
+        "0.0.0.0:9111, 10.0.1.21:9111",
+        "[::]:9111, 10.0.1.21:9111",
+        "127.0.0.1:9111, null"
+    })
+    void advertisesMetricsThatOtherHostsCanRead(String listen, String advertised) throws IOException {
+        AgentSettings settings =
+                read("engine: redis\nserver: {credentials-file: agent.yaml}\nmetrics: \"" + listen + "\"\n");
+
+        assertThat(String.valueOf(settings.advertisedMetrics())).isEqualTo(advertised);
+    }
+
     private RedisSettings redis(String text) throws IOException {
         return (RedisSettings) read(text).server();
     }

@@ -5,6 +5,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import com.google.protobuf.ByteString;
+import io.netty.handler.codec.http.DefaultHttpHeaders;
+import io.prometheus.client.CollectorRegistry;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -16,6 +19,8 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import org.haarbiter.agent.core.MemberIdentity;
 import org.haarbiter.agent.core.ServerHealth;
+import org.haarbiter.common.http.HttpListener;
+import org.haarbiter.common.join.JoinProgress;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.TargetRole;
@@ -131,5 +136,25 @@ class StatusListenerTest {
                 .isInstanceOf(IOException.class)
                 .hasMessageStartingWith(
                         "health: cannot listen on " + usedAddress.getHostString() + ":" + server.port() + ": ");
+    }
+
+    @Test
+    void onlyThisHostReadsTheProgress() {
+        assertThat(metricsStatus("127.0.0.2", JoinProgress.PATH)).isEqualTo(200);
+        assertThat(metricsStatus("203.0.113.9", JoinProgress.PATH)).isEqualTo(403);
+        assertThat(metricsStatus("203.0.113.9", "/metrics")).isEqualTo(200);
+    }
+
+    private static int metricsStatus(String client, String path) {
+        return StatusRoutes.metrics(new CollectorRegistry(), () -> new JoinProgress(JoinProgress.State.DONE, "Done."))
+                .apply(new HttpListener.Request(
+                        "GET",
+                        URI.create(path),
+                        new DefaultHttpHeaders(),
+                        ByteString.EMPTY,
+                        new InetSocketAddress(client, 1),
+                        null,
+                        new AtomicBoolean()))
+                .status();
     }
 }

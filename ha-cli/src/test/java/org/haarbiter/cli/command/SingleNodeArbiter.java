@@ -31,6 +31,7 @@ import org.haarbiter.common.api.MasterView;
 import org.haarbiter.common.api.MastersView;
 import org.haarbiter.common.api.PlanView;
 import org.haarbiter.common.api.ReportView;
+import org.haarbiter.common.api.ScrapeTarget;
 import org.haarbiter.common.api.SiteLossView;
 import org.haarbiter.common.api.SiteView;
 import org.haarbiter.common.api.StatusView;
@@ -580,6 +581,11 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
     @Override
     public CompletableFuture<EnrollmentsView> enrollments(boolean local) {
         return CompletableFuture.failedFuture(new AdminException(AdminException.Kind.NOT_FOUND, "no built-in CA"));
+    }
+
+    @Override
+    public CompletableFuture<List<ScrapeTarget>> scrapeTargets() {
+        throw new UnsupportedOperationException("hactl does not use this route");
     }
 
     @Override

@@ -1,6 +1,7 @@
 package org.haarbiter.common.model;
 
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The state of an agent itself, as opposed to its server's.
@@ -14,6 +15,7 @@ import java.util.List;
  * @param acksDisabled true if the server replicates without acks, as the goal with this stamp says
  * @param kills the latest kills of the server, oldest first
  * @param switchoverRequest why the member should not be the primary
+ * @param metrics where other hosts can read the agent's metrics; null if they cannot
  */
 public record AgentStatus(
         EpochStamp stamp,
@@ -22,12 +24,13 @@ public record AgentStatus(
         String commandFailure,
         boolean acksDisabled,
         List<ServerKill> kills,
-        SwitchoverRequest switchoverRequest) {
+        SwitchoverRequest switchoverRequest,
+        @Nullable HostPort metrics) {
     public AgentStatus {
         kills = List.copyOf(kills);
     }
 
-    /** The status of an agent that has never killed its server, and requests no switchover. */
+    /** The status of an agent that has never killed its server, requests no switchover, and serves no metrics. */
     public AgentStatus(
             EpochStamp stamp,
             long requestedLeaseMillis,
@@ -41,6 +44,7 @@ public record AgentStatus(
                 commandFailure,
                 acksDisabled,
                 List.of(),
-                SwitchoverRequest.NONE);
+                SwitchoverRequest.NONE,
+                null);
     }
 }

@@ -463,7 +463,8 @@ public final class MessageDecoder {
                         WireLimits.MAX_PROBLEM_TEXT),
                 message.getAcksDisabled(),
                 kills(message.getKillsList()),
-                switchoverRequest(message));
+                switchoverRequest(message),
+                message.hasMetrics() ? hostPort("report.agent_status.metrics", true, message.getMetrics()) : null);
     }
 
     private static List<ServerKill> kills(List<ServerKillMessage> messages) throws WireException {

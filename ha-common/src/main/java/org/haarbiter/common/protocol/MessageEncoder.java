@@ -185,8 +185,12 @@ public final class MessageEncoder {
     }
 
     private static AgentStatusMessage encode(AgentStatus status) {
-        return AgentStatusMessage.newBuilder()
-                .setStamp(encode(status.stamp()))
+        AgentStatusMessage.Builder message = AgentStatusMessage.newBuilder();
+        HostPort metrics = status.metrics();
+        if (metrics != null) {
+            message.setMetrics(encode(metrics));
+        }
+        return message.setStamp(encode(status.stamp()))
                 .setRequestedLeaseMillis(status.requestedLeaseMillis())
                 .setPrimaryUnreachableEpoch(status.primaryUnreachableEpoch())
                 .setAcksDisabled(status.acksDisabled())

@@ -124,7 +124,8 @@ public final class RandomMessages {
                         text(200),
                         random.nextBoolean(),
                         random.nextBoolean() ? List.of() : List.of(new ServerKill(count(), text(200))),
-                        pick(SwitchoverRequest.values())),
+                        pick(SwitchoverRequest.values()),
+                        orNull(hostPort())),
                 new WatchdogStatus(pick(WatchdogStatus.Kind.values()), random.nextInt(100_000)),
                 kind.streamed() ? orNull(node()) : null,
                 random.nextBoolean()

@@ -1,5 +1,6 @@
 package org.haarbiter.master.admin;
 
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.AuditLogView;
@@ -15,6 +16,7 @@ import org.haarbiter.common.api.GroupView;
 import org.haarbiter.common.api.MastersView;
 import org.haarbiter.common.api.PlanView;
 import org.haarbiter.common.api.ReportView;
+import org.haarbiter.common.api.ScrapeTarget;
 import org.haarbiter.common.api.SiteLossView;
 import org.haarbiter.common.api.SiteView;
 import org.haarbiter.common.api.StatusView;
@@ -90,6 +92,9 @@ public interface AdminBackend {
 
     /** The join tokens and issued certificates; fails with {@link AdminException.Kind#NOT_FOUND} without a built-in CA. */
     CompletableFuture<EnrollmentsView> enrollments(boolean local);
+
+    /** The masters and agents that this master knows, even if it is not the leader. */
+    CompletableFuture<List<ScrapeTarget>> scrapeTargets();
 
     /** The masters. */
     CompletableFuture<MastersView> masters(boolean local);

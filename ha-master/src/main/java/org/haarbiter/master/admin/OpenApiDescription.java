@@ -143,6 +143,8 @@ final class OpenApiDescription {
             return generic.getRawType() == List.class
                     ? schema.put("type", "array").set("items", schema(arguments[0], input))
                     : schema.put("type", "object").set("additionalProperties", schema(arguments[1], input));
+        } else if (type instanceof Class<?> array && array.isArray()) {
+            return schema.put("type", "array").set("items", schema(array.getComponentType(), input));
         } else if (type == String.class) {
             return schema.put("type", "string");
         } else if (type == boolean.class) {

@@ -19,6 +19,7 @@ import org.haarbiter.common.api.GroupView;
 import org.haarbiter.common.api.MastersView;
 import org.haarbiter.common.api.PlanView;
 import org.haarbiter.common.api.ReportView;
+import org.haarbiter.common.api.ScrapeTarget;
 import org.haarbiter.common.api.SiteLossView;
 import org.haarbiter.common.api.SiteView;
 import org.haarbiter.common.api.StatusView;
@@ -215,6 +216,12 @@ final class RouteTable {
                     "Returns the status of another arbiter cluster. The cluster must be listed in `console.clusters`."
                             + " The response is always compressed with gzip.",
                     AdminHandlers::remoteCluster),
+            Route.get(
+                    "/v1/targets",
+                    Access.METRICS,
+                    ScrapeTarget[].class,
+                    "Lists all masters and agents for Prometheus' HTTP service discovery. Every master responds, even without a leader.",
+                    (handlers, call) -> handlers.query(AdminBackend::scrapeTargets)),
             Route.get(
                     "/v1/enrollments",
                     Access.ADMIN,

@@ -20,6 +20,7 @@ import org.haarbiter.master.core.commands.CommandValidator;
 import org.haarbiter.master.core.commands.SwitchPlan;
 import org.haarbiter.master.core.endpoints.EndpointGroup;
 import org.haarbiter.master.core.endpoints.EndpointReport;
+import org.haarbiter.master.core.observed.AgentMetricsAddress;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
@@ -605,6 +606,12 @@ public final class Arbiter {
     public List<String> describeNodes(String group, String member, long nowNanos) {
         GroupTracker tracker = trackers.get(group);
         return tracker == null ? List.of() : tracker.describeNodes(member, nowNanos);
+    }
+
+    /** The metrics addresses of a group's accepted agents that this master has heard from, even if they are unreachable now. */
+    public List<AgentMetricsAddress> metricsAddresses(String group, long nowNanos) {
+        GroupTracker tracker = trackers.get(group);
+        return tracker == null ? List.of() : tracker.metricsAddresses(nowNanos);
     }
 
     // Responses to agents.

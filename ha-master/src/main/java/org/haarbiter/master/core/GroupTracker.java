@@ -1,5 +1,6 @@
 package org.haarbiter.master.core;
 
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -7,15 +8,18 @@ import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.stream.Stream;
 import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.Heartbeat;
+import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.Peer;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerChange.Purpose;
 import org.haarbiter.common.model.WindowedMax;
+import org.haarbiter.master.core.observed.AgentMetricsAddress;
 import org.haarbiter.master.core.observed.EpochReports;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.HeartbeatFilter;
@@ -519,6 +523,22 @@ final class GroupTracker {
     List<String> describeNodes(String member, long nowNanos) {
         NodeReportAggregator aggregator = clusterAggregators.get(member);
         return aggregator == null ? List.of() : aggregator.describeNodes(nowNanos - heartbeatTimeoutNanos);
+    }
+
+    /** See {@link Arbiter#metricsAddresses}. */
+    List<AgentMetricsAddress> metricsAddresses(long nowNanos) {
+        List<MemberReport> latest = new ArrayList<>(unconnectedReports(nowNanos).values());
+        reports.values().forEach(received -> latest.add(received.report()));
+        LinkedHashMap<HostPort, AgentMetricsAddress> found = new LinkedHashMap<>();
+        for (MemberReport report : latest) {
+            NodeReportAggregator cluster = clusterAggregators.get(report.member());
+            Stream.concat(
+                            Stream.ofNullable(report.agentStatus().metrics()),
+                            cluster == null ? Stream.empty() : cluster.metricsAddresses().stream())
+                    .forEach(address -> found.putIfAbsent(
+                            address, new AgentMetricsAddress(report.member(), report.site(), address)));
+        }
+        return List.copyOf(found.values());
     }
 
     SortedSet<String> activeClusters(long nowNanos) {

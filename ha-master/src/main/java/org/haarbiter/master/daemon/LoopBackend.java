@@ -33,6 +33,7 @@ import org.haarbiter.common.api.MasterView;
 import org.haarbiter.common.api.MastersView;
 import org.haarbiter.common.api.PlanView;
 import org.haarbiter.common.api.ReportView;
+import org.haarbiter.common.api.ScrapeTarget;
 import org.haarbiter.common.api.SiteLossView;
 import org.haarbiter.common.api.SiteSummary;
 import org.haarbiter.common.api.SiteView;
@@ -51,6 +52,7 @@ import org.haarbiter.master.admin.ChangeViewBuilder;
 import org.haarbiter.master.admin.GroupSummaryCache;
 import org.haarbiter.master.admin.MasterInfo;
 import org.haarbiter.master.admin.ReplicationHistory;
+import org.haarbiter.master.admin.ScrapeTargetBuilder;
 import org.haarbiter.master.admin.SiteLossViewBuilder;
 import org.haarbiter.master.admin.SiteViewBuilder;
 import org.haarbiter.master.admin.Views;
@@ -548,6 +550,13 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
                         (arbiter, masterInfo, now, timestampMillis) ->
                                 arbiter.state().enrollments())
                 .thenApplyAsync(joinServer::view, viewExecutor);
+    }
+
+    @Override
+    public CompletableFuture<List<ScrapeTarget>> scrapeTargets() {
+        return runQuery(
+                true,
+                (arbiter, masterInfo, now, timestampMillis) -> ScrapeTargetBuilder.build(arbiter, masterInfo, now));
     }
 
     @Override

@@ -346,6 +346,11 @@ final class MasterScenario {
                                 "ann",
                                 "after a restore"));
             case "truncation" -> printTruncation(line.argument(0, "member"));
+            case "targets" ->
+                Objects.requireNonNull(leader)
+                        .metricsAddresses(GROUP, nanos())
+                        .forEach(agent ->
+                                print("target: " + agent.address() + " of " + agent.member() + " in " + agent.site()));
             case "problems" -> printProblems(line);
             case "guarantees" -> printGuarantees(line);
 

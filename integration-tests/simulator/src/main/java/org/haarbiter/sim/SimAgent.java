@@ -408,6 +408,7 @@ final class SimAgent extends SimAgentProcess {
                 done,
                 VirtualIpStatus.NONE,
                 switchoverRequest,
+                null,
                 new TreeMap<>(),
                 List.of(),
                 List.of());

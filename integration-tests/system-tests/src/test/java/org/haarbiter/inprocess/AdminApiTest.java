@@ -248,6 +248,21 @@ class AdminApiTest {
     }
 
     @Test
+    void leaderAndFollowerListTheSameScrapeTargets() throws Exception {
+        JsonNode targets = send("GET", "/v1/targets", VIEWER, "").json();
+
+        assertThat(targets.findValuesAsText("job"))
+                .containsExactly("ha-master", "ha-master", "ha-master", "ha-agent", "ha-agent", "ha-agent");
+        assertThat(targets.get(3)).isEqualTo(JSON.readTree("""
+                {"targets": ["%s:9101"],
+                 "labels": {"job": "ha-agent", "cluster": "memory", "group": "orders", "member": "orders-a", "site": "here"}}
+                """.formatted(MemoryArbiter.host(1))));
+        assertThat(sendTo("https://" + follower(), "GET", "/v1/targets", VIEWER, "")
+                        .json())
+                .isEqualTo(targets);
+    }
+
+    @Test
     void undoRequiresTheRoleOfItsChange() throws Exception {
         String change = """
                 {"command": "set-policy", "group": "orders", "policy": {"catchUpTimeoutMillis": 7}, "reason": "test"}""";

@@ -5,9 +5,12 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicReference;
@@ -232,6 +235,8 @@ final class MemoryArbiter implements AutoCloseable {
                         addresses.values().stream().map(MasterAddresses::agents).toList(),
                         tlsSettings == null ? null : TlsContext.load(tlsSettings),
                         WatchdogReporter.none()));
+        Objects.requireNonNull(agents.get(name))
+                .announceMetrics(new HostPort(server.address().host(), 9101));
     }
 
     void stopAgent(String name) {
@@ -332,6 +337,17 @@ final class MemoryArbiter implements AutoCloseable {
     }
 
     /** The value of a master's problem metric for this code and severity; 0 if there is no such series. */
+    /** The values of all series of one of the leader's metrics. */
+    List<Double> leaderMetric(String name) {
+        return Collections.list(
+                        Objects.requireNonNull(registries.get(awaitLeader())).filteredMetricFamilySamples(Set.of(name)))
+                .stream()
+                .flatMap(family -> family.samples.stream())
+                .filter(sample -> sample.name.equals(name))
+                .map(sample -> sample.value)
+                .toList();
+    }
+
     double problemCount(String master, ProblemCode code, String severity) {
         return problemCount(master, GROUP, code, severity);
     }

@@ -10,6 +10,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.Stream;
 import org.haarbiter.common.model.ClusterNode;
+import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
@@ -40,6 +41,7 @@ public final class NodeReportAggregator {
             long acceptedTerm,
             @Nullable Problem loginRejection,
             @Nullable Problem accountProblem,
+            @Nullable HostPort metrics,
             long arrivedNanos) {
 
         /** True if the node runs again, as a process that its agent can neither identify nor fence. */
@@ -90,6 +92,7 @@ public final class NodeReportAggregator {
                                 .filter(problem -> problem.code() == ProblemCode.ES_ACCOUNT_NOT_IN_FILE)
                                 .findFirst()
                                 .orElse(null),
+                        report.agentStatus().metrics(),
                         arrivedNanos));
         boolean dead = report.state() == ServerState.DEAD;
         fullyStopped &= dead;
@@ -147,6 +150,13 @@ public final class NodeReportAggregator {
                 ? clusterReport(
                         base, report, ServerState.HUNG, "on node " + node.name() + ", " + report.detail(), cutoffNanos)
                 : null;
+    }
+
+    /** The metrics addresses of the nodes' agents, reachable or not. */
+    public List<HostPort> metricsAddresses() {
+        return nodes.values().stream()
+                .flatMap(nodeState -> Stream.ofNullable(nodeState.metrics()))
+                .toList();
     }
 
     /** True if all nodes were down at once, and no agent has logged in since. Only an agent starts the shards then. */
