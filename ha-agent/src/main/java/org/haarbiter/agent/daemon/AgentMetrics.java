@@ -9,8 +9,10 @@ import java.util.List;
 import java.util.Locale;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.TargetRole;
 
 /** The agent's Prometheus metrics, computed from the latest report on each scrape. Thread-safe. */
 final class AgentMetrics extends Collector {
@@ -44,6 +46,11 @@ final class AgentMetrics extends Collector {
         families.add(states);
         families.add(gauge(
                 report, "ha_server_writable", "1 if the server accepts client writes", report.writable() ? 1 : 0));
+        families.add(gaugeIfKnown(
+                report,
+                "ha_server_serves_writes",
+                "1 if the server is writable, has any lease that it needs, and nothing blocks its writes; absent unless the member is adopted",
+                !isAdopted(report) ? -1 : servesWrites(report) ? 1 : 0));
         families.add(gauge(
                 report,
                 "ha_replication_receiving",
@@ -84,6 +91,18 @@ final class AgentMetrics extends Collector {
                         List.of(report.group(), report.member(), key.step(), key.outcome()), (double) count));
         families.add(steps);
         return families;
+    }
+
+    /** An agent that starts without masters has no goal, but knows its epoch from its state directory. */
+    private boolean isAdopted(MemberReport report) {
+        Goal goal = node.loop().latestGoal();
+        return goal == null ? report.agentStatus().stamp().epoch() > 0 : goal.role() != TargetRole.OBSERVE;
+    }
+
+    /** The lease is read now, because a hung agent keeps its last report. */
+    private boolean servesWrites(MemberReport report) {
+        return report.servesWrites()
+                && (!report.protocol().usesLeases() || node.loop().leaseRemainingNanos() > 0);
     }
 
     /** The label values come from two enums, so their number is bounded. */

@@ -4,6 +4,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.jspecify.annotations.Nullable;
 
@@ -52,6 +53,18 @@ public record MemberReport(
 
     /** The {@link #priority} of a member that is promoted only as a last resort. */
     public static final int LAST_PRIORITY = 10_000;
+
+    private static final long STALLED_COMMIT_MILLIS = 2_000;
+
+    /** If one of these is critical, clients cannot write although the server is writable. */
+    private static final Set<ProblemCode> WRITE_BLOCKERS = Set.of(
+            ProblemCode.SETTING_BLOCKS_WRITES,
+            ProblemCode.GLOBAL_LOCK_HELD,
+            ProblemCode.SERVER_REJECTS_CLIENTS,
+            ProblemCode.REDIS_OUT_OF_MEMORY,
+            ProblemCode.REDIS_WRITES_PAUSED,
+            ProblemCode.REDIS_CLUSTER_DOWN,
+            ProblemCode.VIRTUAL_IP_UNAVAILABLE);
 
     public MemberReport {
         usage = List.copyOf(usage);
@@ -188,6 +201,19 @@ public record MemberReport(
 
     public String errantTransactions() {
         return data.errantTransactions();
+    }
+
+    /** True if the server is writable, and nothing is known that keeps a client's write from completing. Only for monitoring. */
+    public boolean servesWrites() {
+        boolean lacksAcks = requiredAcks() > 0
+                && (waitingMillis() >= STALLED_COMMIT_MILLIS
+                        || (syncReplicas() >= 0 && syncReplicas() < requiredAcks()));
+        return state() == ServerState.RUNNING
+                && writable()
+                && !lacksAcks
+                && Stream.concat(problems.stream(), checks.blockers().stream())
+                        .noneMatch(problem ->
+                                problem.severity() == Severity.CRITICAL && WRITE_BLOCKERS.contains(problem.code()));
     }
 
     /** True if the settings allow the member's automatic promotion. */

@@ -10,7 +10,6 @@ import java.util.Map;
 import java.util.SortedMap;
 import java.util.SortedSet;
 import org.haarbiter.common.model.DataLoss;
-import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.Proof;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.master.core.Arbiter;
@@ -27,6 +26,7 @@ import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.SwitchStep;
 import org.haarbiter.master.core.state.WriteOutage;
 import org.haarbiter.master.loop.MasterLoop;
+import org.jspecify.annotations.Nullable;
 
 /** The Prometheus metrics of a master. Called on the loop's thread, except for {@link #recordDnsStatus}. */
 final class MasterMetrics {
@@ -72,7 +72,7 @@ final class MasterMetrics {
     private final Map<String, Long> readinessNanos = new HashMap<>();
 
     /** The site label of each series of {@link #memberUp}, by group and member. */
-    private final Map<String, String> memberSites = new HashMap<>();
+    private final Map<String, Map<String, String>> memberSites = new HashMap<>();
 
     MasterMetrics(CollectorRegistry registry) {
         leader = Gauge.build("ha_master_leader", "1 if this master is the leader, otherwise 0")
@@ -96,7 +96,7 @@ final class MasterMetrics {
                 .register(registry);
         writable = Gauge.build(
                         "ha_group_writable",
-                        "1 if the group's primary is reported as writable, otherwise 0; leader only")
+                        "1 if the group's primary is reported as writable and nothing blocks its writes, such as missing acks, otherwise 0; leader only")
                 .labelNames("group")
                 .register(registry);
         candidates = Gauge.build(
@@ -236,7 +236,17 @@ final class MasterMetrics {
                 .forEach(group -> groupEpoch.labels(group.name()).set((double) group.epoch()));
         if (!after.tombstones().equals(before.tombstones())) {
             after.tombstones().keySet().forEach(groupEpoch::remove);
-            readinessNanos.keySet().removeAll(after.tombstones().keySet());
+        }
+        if (after.groups().size() < before.groups().size()
+                || !after.tombstones().equals(before.tombstones())) {
+            // A released, deleted or moved group must not keep its last values, or its alerts would never end.
+            before.groups().keySet().stream()
+                    .filter(name -> after.group(name) == null)
+                    .forEach(name -> {
+                        writable.remove(name);
+                        candidates.remove(name);
+                        readinessNanos.remove(name);
+                    });
         }
         if (!isLeader) {
             return;
@@ -311,18 +321,7 @@ final class MasterMetrics {
         }
         for (String name : arbiter.activeSince(lastUpdateNanos)) {
             Group group = arbiter.state().group(name);
-            boolean primaryWritable = false;
-            for (ReceivedReport member : arbiter.reportsOf(name).values()) {
-                boolean up = nowNanos - member.arrivedNanos() < heartbeatTimeoutNanos
-                        && member.report().state() == ServerState.RUNNING;
-                if (up && group != null) {
-                    primaryWritable |= isWritablePrimary(group, member.report());
-                }
-                setMemberUp(member.report(), up);
-            }
-            if (group != null) {
-                writable.labels(name).set(primaryWritable ? 1 : 0);
-            }
+            updateMembers(name, group, arbiter.reportsOf(name), nowNanos - heartbeatTimeoutNanos);
             if (group != null && isReadinessDue(name, nowNanos)) {
                 Readiness readiness = arbiter.readiness(name, nowNanos, timestampMillis);
                 candidates
@@ -340,16 +339,50 @@ final class MasterMetrics {
         if (nowNanos - lastCountNanos >= EVALUATION_NANOS) {
             lastCountNanos = nowNanos;
             countGroups(arbiter, nowNanos, timestampMillis);
+            updateWritable(arbiter, nowNanos - heartbeatTimeoutNanos);
         }
     }
 
-    /** Keeps one series per member, because an agent can report another site with each heartbeat. */
-    private void setMemberUp(MemberReport report, boolean up) {
-        String lastSite = memberSites.put(report.group() + "/" + report.member(), report.site());
-        if (lastSite != null && !lastSite.equals(report.site())) {
-            memberUp.remove(report.group(), report.member(), lastSite);
+    /** Keeps exactly one series for each member that is recorded or has reported. An agent can report another site with each heartbeat. */
+    private void updateMembers(
+            String name, @Nullable Group group, Map<String, ReceivedReport> reports, long freshSinceNanos) {
+        Map<String, String> sites = new HashMap<>();
+        if (group != null) {
+            group.members().forEach((member, recorded) -> sites.put(member, recorded.site()));
         }
-        memberUp.labels(report.group(), report.member(), report.site()).set(up ? 1 : 0);
+        reports.forEach(
+                (member, received) -> sites.put(member, received.report().site()));
+        removeMembers(name, memberSites.put(name, sites), sites);
+        sites.forEach((member, site) ->
+                memberUp.labels(name, member, site).set(isUp(reports.get(member), freshSinceNanos) ? 1 : 0));
+    }
+
+    private void removeMembers(String group, @Nullable Map<String, String> exported, Map<String, String> kept) {
+        if (exported != null) {
+            exported.forEach((member, site) -> {
+                if (!site.equals(kept.get(member))) {
+                    memberUp.remove(group, member, site);
+                }
+            });
+        }
+    }
+
+    private static boolean isUp(@Nullable ReceivedReport received, long freshSinceNanos) {
+        return received != null
+                && received.arrivedNanos() - freshSinceNanos > 0
+                && received.report().state() == ServerState.RUNNING;
+    }
+
+    /** Covers quiet groups too, because a growing commit wait does not end their evaluation backoff at once. */
+    private void updateWritable(Arbiter arbiter, long freshSinceNanos) {
+        for (Group group : arbiter.state().groups().values()) {
+            ReceivedReport primary = arbiter.reportsOf(group.name()).get(group.primary());
+            boolean serving = primary != null
+                    && isUp(primary, freshSinceNanos)
+                    && primary.report().writableEpoch() == group.epoch()
+                    && primary.report().servesWrites();
+            writable.labels(group.name()).set(serving ? 1 : 0);
+        }
     }
 
     private boolean isReadinessDue(String group, long nowNanos) {
@@ -379,17 +412,15 @@ final class MasterMetrics {
             if (arbiter.state().group(name) == null
                     && AdoptionCheck.isObserved(arbiter.snapshot(name, nowNanos, timestampMillis))) {
                 observed++;
-                // A released group must not keep its last values, which alerts use.
-                writable.remove(name);
-                candidates.remove(name);
+            }
+        }
+        for (String name : List.copyOf(memberSites.keySet())) {
+            if (!names.contains(name)) {
+                removeMembers(name, memberSites.remove(name), Map.of());
             }
         }
         groups.labels("observed").set(observed);
         groups.labels("not-adopted").set(names.size() - adopted - observed);
-    }
-
-    private static boolean isWritablePrimary(Group group, MemberReport report) {
-        return report.member().equals(group.primary()) && report.writable() && report.writableEpoch() == group.epoch();
     }
 
     void recordRejectedHeartbeat() {

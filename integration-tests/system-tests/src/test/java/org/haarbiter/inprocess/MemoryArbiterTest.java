@@ -59,6 +59,28 @@ class MemoryArbiterTest {
     }
 
     @Test
+    void metricsShowBlockedWritesAndEndWithTheGroup() {
+        arbiter.awaitPrimary();
+        arbiter.await(
+                "the group is writable",
+                () -> arbiter.leaderMetric("ha_group_writable").equals(List.of(1.0)));
+
+        List.of("b", "c", "d").forEach(replica -> arbiter.server(replica).kill());
+        arbiter.await(
+                "no replica acknowledges",
+                () -> arbiter.leaderMetric("ha_group_writable").equals(List.of(0.0)));
+        assertThat(arbiter.leaderMetric("ha_member_up")).hasSize(4).contains(1.0);
+
+        List.of("a", "b", "c", "d").forEach(arbiter::stopAgent);
+        arbiter.command(new AdminCommand.DeleteGroup(MemoryArbiter.GROUP, "test", "its hosts are gone"));
+        arbiter.await(
+                "no series is left to alert on",
+                () -> arbiter.leaderMetric("ha_group_writable").isEmpty()
+                        && arbiter.leaderMetric("ha_group_candidates").isEmpty()
+                        && arbiter.leaderMetric("ha_member_up").isEmpty());
+    }
+
+    @Test
     void hungPrimaryIsKilledAndReplaced() throws Exception {
         arbiter.awaitPrimary();
         List<String> acknowledged = write("a", 20);
