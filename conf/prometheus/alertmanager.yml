@@ -8,29 +8,41 @@ global:
 
 route:
   receiver: mail
-  # One notification per group, and one for alerts about the arbiter itself (no group).
-  group_by: [group]
-  group_wait: 5s
-  group_interval: 1m
+  # One notification for everything that happens together, however many groups it affects.
+  group_by: [severity]
+  group_wait: 30s
+  group_interval: 5m
   repeat_interval: 4h
   routes:
     - matchers: [severity="critical"]
       receiver: on-call
-      group_wait: 0s
+      # Longer than the scrape interval, so that one fault is one page. A later fault pages as quickly as the first.
+      group_wait: 7s
+      group_interval: 7s
       repeat_interval: 30m
+    - matchers: [alertname="ArbiterSiteDown"]
+      group_by: [site]
+      group_wait: 5s
     - matchers: [severity="info"]
       receiver: chat
       repeat_interval: 24h
 
+# Only another page may inhibit a page.
 inhibit_rules:
-  # Without a leader, the other alerts are consequences or cannot be evaluated.
-  - source_matchers: [alertname="ArbiterNoLeader"]
-    target_matchers: [alertname=~"ArbiterGroup.*|ArbiterSwitch.*|ArbiterMember.*|ArbiterCannotFailOver"]
-  # A site outage sends one notification instead of one per group.
-  - source_matchers: [alertname="ArbiterMassFailure"]
-    target_matchers: [alertname=~"ArbiterGroupWithoutPrimary|ArbiterCriticalProblem|ArbiterMember.*|ArbiterAgent.*"]
+  - source_matchers: [alertname="ArbiterSiteDown"]
+    target_matchers: [alertname=~"Arbiter(Member|Agent)Down"]
+    equal: [site]
+  # What a lost site causes in the other sites.
+  - source_matchers: [alertname="ArbiterSiteDown"]
+    target_matchers:
+      - alertname=~"Arbiter(GroupSwitched|Cannot.*|AtRisk|MassFailure|Switch.*|MasterDown|MembersUnreachable|Agent(Problems|Disconnected)|ReplicationStopped|Dns.*Behind|Endpoint.*)"
+  - source_matchers: [alertname="ArbiterMasterDown"]
+    target_matchers: [code="MASTER_LINK_DOWN"]
   - source_matchers: [alertname="ArbiterGroupWithoutPrimary"]
     target_matchers: [alertname=~"ArbiterCannotFailOver|ArbiterDnsPending"]
+    equal: [group]
+  - source_matchers: [alertname="ArbiterSplitBrain"]
+    target_matchers: [code="SPLIT_BRAIN"]
     equal: [group]
   - source_matchers: [alertname="ArbiterMemberDown"]
     target_matchers: [alertname=~"ArbiterServerUnhealthy|ArbiterReplication.*|ArbiterAgentProblems"]
@@ -57,4 +69,4 @@ receivers:
       # A gateway that converts the same JSON to SMS.
       - url: https://sms.example.com/send?to=databases-on-call
         send_resolved: false
-        max_alerts: 1
+        max_alerts: 10

@@ -1,6 +1,7 @@
 # Alerts on the metrics in docs/reference/metrics.md. They expect the jobs ha-master and ha-agent of prometheus.yml in this directory.
-# Each runbook_url links to an entry of docs/how-to/troubleshooting.md. rules_test.yml tests each alert:
-#   promtool test rules rules_test.yml
+# Each runbook_url links to an entry of docs/how-to/troubleshooting.md. rules_test.yml tests each alert, and faults_test.yml whole faults:
+#   promtool test rules rules_test.yml faults_test.yml
+# The severity critical pages, and means that a person must act now. Lost redundancy is a warning.
 groups:
   - name: ha-arbiter
     rules:
@@ -14,13 +15,13 @@ groups:
             or on ()
             label_replace(topk(1, up{job="ha-master"}), "url", "http://$1/docs/how-to/troubleshooting.md", "instance", "(.+)")
           ) * 0 + 1
-      - alert: ArbiterNoLeader
-        expr: (sum(ha_master_leader) or vector(0)) != 1
-        for: 10s
+      - alert: ArbiterNotMonitored
+        expr: absent(up{job="ha-master"})
+        for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "The arbiter cluster does not have exactly one leader"
-          description: "{{ $value }} masters report being the leader (expected 1). Without a leader there is no failover or switchover. Primaries stay writable while their replicas' agents renew their leases. Run 'hactl status'."
+          summary: "Prometheus knows no master"
+          description: "No master is discovered, so no other alert can fire. Check the masters, and Prometheus' log for a rejected token or certificate."
           runbook_url: '{{ range query "arbiter:runbook:info" }}{{ .Labels.url }}{{ end }}#no-master-is-reachable'
       - alert: ArbiterMasterDown
         expr: up{job="ha-master"} == 0
@@ -46,21 +47,21 @@ groups:
           summary: "{{ $value }} member(s) are unreachable"
           description: "The leader receives no heartbeats from their agents, which are down or partitioned from it. Run 'hactl status'."
           runbook_url: '{{ range query "arbiter:runbook:info" }}{{ .Labels.url }}{{ end }}#agent_unreachable'
-      - alert: ArbiterGroupWithoutPrimary
-        expr: max by (group) (ha_group_writable) == 0
+      - alert: ArbiterSiteDown
+        expr: max by (site) (ha_member_up) == 0 and count by (site) (max by (site, group, member) (ha_member_up) unless on (group, member) ha_member_downtime == 1) > 1
         for: 10s
-        labels: {severity: critical}
+        labels: {severity: warning}
         annotations:
-          summary: "Group {{ $labels.group }} has no writable primary"
-          description: "The leader knows of no primary that accepts writes. Run 'hactl why {{ $labels.group }}'."
-          runbook_url: '{{ range query "arbiter:runbook:info" }}{{ .Labels.url }}{{ end }}#no-writable-primary'
+          summary: "Site {{ $labels.site }} is down"
+          description: "All its members are down or unreachable. A group that cannot write has its own alert. Run 'hactl status'."
+          runbook_url: '{{ range query "arbiter:runbook:info" }}{{ .Labels.url }}{{ end }}#a-site-is-down'
       - alert: ArbiterSwitchStuck
         expr: max(ha_groups{state="switching"}) > 0
-        for: 1m
-        labels: {severity: critical}
+        for: 3m
+        labels: {severity: warning}
         annotations:
           summary: "A failover or switchover is stuck"
-          description: "{{ $value }} group(s) are switching, and switches have been in progress for over a minute. Run 'hactl status', then 'hactl why GROUP'."
+          description: "{{ $value }} group(s) are switching, and switches have been in progress for over three minutes. Run 'hactl status', then 'hactl why GROUP'."
           runbook_url: '{{ range query "arbiter:runbook:info" }}{{ .Labels.url }}{{ end }}#no-writable-primary'
       - alert: ArbiterGroupSwitched
         expr: max by (group) (changes(ha_group_epoch[5m])) > 0
@@ -94,7 +95,8 @@ groups:
           runbook_url: '{{ range query "arbiter:runbook:info" }}{{ .Labels.url }}{{ end }}#group_not_adopted'
       - alert: ArbiterMassFailure
         expr: max(ha_mass_failure_suspected) == 1
-        labels: {severity: critical}
+        for: 30s
+        labels: {severity: warning}
         annotations:
           summary: "Many primaries became unreachable at once"
           description: "Either a site is down or the leader is partitioned. The leader checks with the other masters before it starts failovers. Run 'hactl status'."
@@ -107,16 +109,8 @@ groups:
           summary: "{{ $value }} group(s) are queued for failover"
           description: "The limit on concurrent failovers is reached, so groups fail over in order of priority. Run 'hactl status'."
           runbook_url: '{{ range query "arbiter:runbook:info" }}{{ .Labels.url }}{{ end }}#switches_queued'
-      - alert: ArbiterSplitBrain
-        expr: sum by (group) (ha_server_writable) > 1
-        for: 5s
-        labels: {severity: critical}
-        annotations:
-          summary: "Split brain: {{ $value }} servers of {{ $labels.group }} are writable"
-          description: "Only the primary may accept writes, or the data diverges. Run 'hactl status' immediately."
-          runbook_url: '{{ range query "arbiter:runbook:info" }}{{ .Labels.url }}{{ end }}#split_brain'
       - alert: ArbiterMemberDown
-        expr: max by (group, member) (ha_member_up) == 0 unless on (group, member) ha_member_downtime == 1
+        expr: max by (group, member, site) (ha_member_up) == 0 unless on (group, member) ha_member_downtime == 1
         for: 30s
         labels: {severity: warning}
         annotations:
@@ -155,14 +149,22 @@ groups:
           summary: "Member {{ $labels.member }} of {{ $labels.group }} reports {{ $labels.code }}"
           description: "Run 'hactl status' for the message and 'hactl explain {{ $labels.code }}' for the fix."
           runbook_url: '{{ range query "arbiter:runbook:info" }}{{ .Labels.url }}{{ end }}#troubleshooting'
-      # FAILOVER_PAUSED is deliberate. The other two excluded codes, and a group without a writable primary, have their own alerts.
-      # A group often cannot fail over during maintenance, which must not page anyone.
+      # With these problems, clients lose data or service now.
       - alert: ArbiterCriticalProblem
-        expr: max by (group, code) (ha_problems{severity="critical", code!~"FAILOVER_PAUSED|GROUP_NOT_ADOPTED|MASS_FAILURE_SUSPECTED"}) > 0 unless on (group) ha_group_writable == 0 unless on (group, code) (ha_problems{code=~"TOO_FEW_REPLICAS|NO_ELIGIBLE_CANDIDATE|SEMI_SYNC_NOT_ACTIVE"} and on (group) ha_problems{code=~"MEMBER_IN_DOWNTIME|MEMBER_OUT_OF_SERVICE|REBUILD_IN_PROGRESS|FAILOVER_PAUSED"})
+        expr: max by (group, code) (ha_problems{severity="critical", code=~"SPLIT_BRAIN|PRIMARY_ROLLED_BACK|MEMBER_ADDRESS_CHANGED|ENDPOINT_NO_LEADER"}) > 0 unless on (group) ha_group_writable == 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "Critical problem {{ $labels.code }}{{ if $labels.group }} in {{ $labels.group }}{{ end }}"
+          description: "Run 'hactl status' for the message and 'hactl explain {{ $labels.code }}' for the fix."
+          runbook_url: '{{ range query "arbiter:runbook:info" }}{{ .Labels.url }}{{ end }}#troubleshooting'
+      # The other critical problems of hactl status. FAILOVER_PAUSED is deliberate, and the other excluded codes have their own alerts.
+      - alert: ArbiterAtRisk
+        expr: max by (group, code) (ha_problems{severity="critical", code!~"SPLIT_BRAIN|PRIMARY_ROLLED_BACK|MEMBER_ADDRESS_CHANGED|ENDPOINT_NO_LEADER|FAILOVER_PAUSED|GROUP_NOT_ADOPTED|MASS_FAILURE_SUSPECTED|NO_LEADER|TOO_FEW_REPLICAS|NO_ELIGIBLE_CANDIDATE|SEMI_SYNC_NOT_ACTIVE"}) > 0 unless on (group) ha_group_writable == 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.code }}{{ if $labels.group }} in {{ $labels.group }}{{ end }} would make another failure worse"
           description: "Run 'hactl status' for the message and 'hactl explain {{ $labels.code }}' for the fix."
           runbook_url: '{{ range query "arbiter:runbook:info" }}{{ .Labels.url }}{{ end }}#troubleshooting'
       - alert: ArbiterCannotSurviveSite
@@ -225,7 +227,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "DNS records of {{ $labels.group }} are not up to date"
-          description: "At least one DNS server does not return the current records, so clients may not find the primary. 'hactl dns' names the server."
+          description: "A DNS server returns outdated records, or none responds, so clients may not find the primary. 'hactl dns' names the server."
           runbook_url: '{{ range query "arbiter:runbook:info" }}{{ .Labels.url }}{{ end }}#dns_pending'
       - alert: ArbiterDnsServerBehind
         expr: max by (server) (ha_dns_server_groups_behind) > 0
@@ -284,6 +286,13 @@ groups:
           runbook_url: '{{ range query "arbiter:runbook:info" }}{{ .Labels.url }}{{ end }}#endpoint_capacity_exceeded'
       - alert: ArbiterCertificateExpiring
         expr: ha_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "A certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+          description: "Expiry closes open connections. If the certificates of the masters and agents expire together, all writes stop. Renew them; no restart is needed."
+          runbook_url: '{{ range query "arbiter:runbook:info" }}{{ .Labels.url }}{{ end }}#rejected-or-expiring-certificate'
+      - alert: ArbiterCertificateAboutToExpire
+        expr: ha_certificate_expiry_timestamp_seconds - time() < 86400
         labels: {severity: critical}
         annotations:
           summary: "A certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
@@ -304,3 +313,35 @@ groups:
           summary: "{{ $labels.instance }} is rejecting requests on its {{ $labels.port }} port ({{ $labels.reason }})"
           description: "A client has an invalid certificate, exceeds a limit, or is not authorized. The log of that process lists the client addresses."
           runbook_url: '{{ range query "arbiter:runbook:info" }}{{ .Labels.url }}{{ end }}#rejected-or-expiring-certificate'
+  # An outage pages within 28 s: up to 8 s for a scrape and its timeout, 1 s for this interval, 12 s here, and 7 s of group_wait in
+  # alertmanager.yml. A failover is over before that.
+  - name: ha-arbiter-outages
+    interval: 1s
+    rules:
+      # A dead leader's last sample overlaps with its successor's first, so two leaders are no fault.
+      - alert: ArbiterNoLeader
+        expr: max by (cluster) (ha_master_leader or 0 * up{job="ha-master"}) == 0
+        for: 12s
+        labels: {severity: critical}
+        annotations:
+          summary: "The arbiter cluster has no leader"
+          description: "Without a leader there is no failover or switchover. Primaries stay writable while their replicas' agents renew their leases. Run 'hactl status'."
+          runbook_url: '{{ range query "arbiter:runbook:info" }}{{ .Labels.url }}{{ end }}#no-master-is-reachable'
+      # The agents' view covers the time without a leader, and the leader's covers agents that Prometheus cannot reach.
+      - alert: ArbiterGroupWithoutPrimary
+        expr: max by (group) (ha_group_writable or ha_server_serves_writes) == 0
+        for: 12s
+        labels: {severity: critical}
+        annotations:
+          summary: "Group {{ $labels.group }} cannot write"
+          description: "It has no primary, or the primary's writes are blocked. Run 'hactl why {{ $labels.group }}'."
+          runbook_url: '{{ range query "arbiter:runbook:info" }}{{ .Labels.url }}{{ end }}#no-writable-primary'
+      # Each server must be seen writable both before and after the same moment, 10 s ago, which a dead host's last sample cannot show.
+      # Only adopted members have ha_server_serves_writes.
+      - alert: ArbiterSplitBrain
+        expr: count by (group) (max by (group, member) (min_over_time(ha_server_writable[10s]) == 1 and ha_server_writable offset 10s == 1 and ignoring (state) ha_server_state{state="running"} == 1 and ha_server_serves_writes)) > 1
+        labels: {severity: critical}
+        annotations:
+          summary: "Split brain: {{ $value }} servers of {{ $labels.group }} are writable"
+          description: "Only the primary may accept writes, or the data diverges. Run 'hactl status' immediately."
+          runbook_url: '{{ range query "arbiter:runbook:info" }}{{ .Labels.url }}{{ end }}#split_brain'

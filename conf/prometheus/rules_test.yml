@@ -15,8 +15,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: "critical"}
             exp_annotations:
-              summary: "The arbiter cluster does not have exactly one leader"
-              description: "0 masters report being the leader (expected 1). Without a leader there is no failover or switchover. Primaries stay writable while their replicas' agents renew their leases. Run 'hactl status'."
+              summary: "The arbiter cluster has no leader"
+              description: "Without a leader there is no failover or switchover. Primaries stay writable while their replicas' agents renew their leases. Run 'hactl status'."
               runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#no-master-is-reachable"
   - name: ArbiterNoLeader is quiet
     interval: 10s
@@ -26,6 +26,27 @@ tests:
     alert_rule_test:
       - eval_time: 4m
         alertname: ArbiterNoLeader
+        exp_alerts: []
+  - name: ArbiterNotMonitored fires
+    interval: 10s
+    input_series:
+      - {series: 'up{job="other"}', values: '1x30'}
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: ArbiterNotMonitored
+        exp_alerts:
+          - exp_labels: {job: "ha-master", severity: "critical"}
+            exp_annotations:
+              summary: "Prometheus knows no master"
+              description: "No master is discovered, so no other alert can fire. Check the masters, and Prometheus' log for a rejected token or certificate."
+              runbook_url: "#no-master-is-reachable"
+  - name: ArbiterNotMonitored is quiet
+    interval: 10s
+    input_series:
+      - *master
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: ArbiterNotMonitored
         exp_alerts: []
   - name: ArbiterMasterDown fires
     interval: 10s
@@ -93,6 +114,33 @@ tests:
       - eval_time: 4m
         alertname: ArbiterMembersUnreachable
         exp_alerts: []
+  - name: ArbiterSiteDown fires
+    interval: 10s
+    input_series:
+      - *master
+      - {series: 'ha_member_up{group="shop", member="a", site="north"}', values: '0x30'}
+      - {series: 'ha_member_up{group="cart", member="a", site="north"}', values: '0x30'}
+      - {series: 'ha_member_up{group="shop", member="b", site="south"}', values: '1x30'}
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: ArbiterSiteDown
+        exp_alerts:
+          - exp_labels: {site: "north", severity: "warning"}
+            exp_annotations:
+              summary: "Site north is down"
+              description: "All its members are down or unreachable. A group that cannot write has its own alert. Run 'hactl status'."
+              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#a-site-is-down"
+  - name: ArbiterSiteDown is quiet
+    interval: 10s
+    input_series:
+      - {series: 'ha_member_up{group="shop", member="a", site="north"}', values: '0x30'}
+      - {series: 'ha_member_up{group="cart", member="a", site="north"}', values: '0x30'}
+      - {series: 'ha_member_up{group="cart", member="c", site="north"}', values: '1x30'}
+      - {series: 'ha_member_up{group="shop", member="b", site="south"}', values: '0x30'}
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: ArbiterSiteDown
+        exp_alerts: []
   - name: ArbiterGroupWithoutPrimary fires
     interval: 10s
     input_series:
@@ -104,8 +152,8 @@ tests:
         exp_alerts:
           - exp_labels: {group: "shop", severity: "critical"}
             exp_annotations:
-              summary: "Group shop has no writable primary"
-              description: "The leader knows of no primary that accepts writes. Run 'hactl why shop'."
+              summary: "Group shop cannot write"
+              description: "It has no primary, or the primary's writes are blocked. Run 'hactl why shop'."
               runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#no-writable-primary"
   - name: ArbiterGroupWithoutPrimary is quiet
     interval: 10s
@@ -124,10 +172,10 @@ tests:
       - eval_time: 4m
         alertname: ArbiterSwitchStuck
         exp_alerts:
-          - exp_labels: {severity: "critical"}
+          - exp_labels: {severity: "warning"}
             exp_annotations:
               summary: "A failover or switchover is stuck"
-              description: "1 group(s) are switching, and switches have been in progress for over a minute. Run 'hactl status', then 'hactl why GROUP'."
+              description: "1 group(s) are switching, and switches have been in progress for over three minutes. Run 'hactl status', then 'hactl why GROUP'."
               runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#no-writable-primary"
   - name: ArbiterSwitchStuck is quiet
     interval: 10s
@@ -234,7 +282,7 @@ tests:
       - eval_time: 4m
         alertname: ArbiterMassFailure
         exp_alerts:
-          - exp_labels: {severity: "critical"}
+          - exp_labels: {severity: "warning"}
             exp_annotations:
               summary: "Many primaries became unreachable at once"
               description: "Either a site is down or the leader is partitioned. The leader checks with the other masters before it starts failovers. Run 'hactl status'."
@@ -273,8 +321,12 @@ tests:
     interval: 10s
     input_series:
       - *master
-      - {series: 'ha_server_writable{group="shop", member="a"}', values: '1x30'}
-      - {series: 'ha_server_writable{group="shop", member="b"}', values: '1x30'}
+      - {series: 'ha_server_writable{group="shop", member="a", instance="a"}', values: '1x30'}
+      - {series: 'ha_server_state{group="shop", member="a", instance="a", state="running"}', values: '1x30'}
+      - {series: 'ha_server_serves_writes{group="shop", member="a", instance="a"}', values: '0x30'}
+      - {series: 'ha_server_writable{group="shop", member="b", instance="b"}', values: '1x30'}
+      - {series: 'ha_server_state{group="shop", member="b", instance="b", state="running"}', values: '1x30'}
+      - {series: 'ha_server_serves_writes{group="shop", member="b", instance="b"}', values: '0x30'}
     alert_rule_test:
       - eval_time: 4m
         alertname: ArbiterSplitBrain
@@ -287,8 +339,30 @@ tests:
   - name: ArbiterSplitBrain is quiet
     interval: 10s
     input_series:
-      - {series: 'ha_server_writable{group="shop", member="a"}', values: '1x30'}
-      - {series: 'ha_server_writable{group="shop", member="b"}', values: '0x30'}
+      - {series: 'ha_server_writable{group="shop", member="a", instance="a"}', values: '1x30'}
+      - {series: 'ha_server_state{group="shop", member="a", instance="a", state="running"}', values: '1x30'}
+      - {series: 'ha_server_serves_writes{group="shop", member="a", instance="a"}', values: '0x30'}
+      - {series: 'ha_server_writable{group="shop", member="b", instance="b"}', values: '0x30'}
+      - {series: 'ha_server_state{group="shop", member="b", instance="b", state="running"}', values: '1x30'}
+      - {series: 'ha_server_serves_writes{group="shop", member="b", instance="b"}', values: '0x30'}
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: ArbiterSplitBrain
+        exp_alerts: []
+  - name: ArbiterSplitBrain ignores the nodes of one cluster, a hung server and an observed member
+    interval: 10s
+    input_series:
+      - {series: 'ha_server_writable{group="shop", member="a", instance="n1"}', values: '1x30'}
+      - {series: 'ha_server_state{group="shop", member="a", instance="n1", state="running"}', values: '1x30'}
+      - {series: 'ha_server_serves_writes{group="shop", member="a", instance="n1"}', values: '0x30'}
+      - {series: 'ha_server_writable{group="shop", member="a", instance="n2"}', values: '1x30'}
+      - {series: 'ha_server_state{group="shop", member="a", instance="n2", state="running"}', values: '1x30'}
+      - {series: 'ha_server_serves_writes{group="shop", member="a", instance="n2"}', values: '0x30'}
+      - {series: 'ha_server_writable{group="shop", member="b", instance="b"}', values: '1x30'}
+      - {series: 'ha_server_state{group="shop", member="b", instance="b", state="hung"}', values: '1x30'}
+      - {series: 'ha_server_serves_writes{group="shop", member="b", instance="b"}', values: '0x30'}
+      - {series: 'ha_server_writable{group="shop", member="c", instance="c"}', values: '1x30'}
+      - {series: 'ha_server_state{group="shop", member="c", instance="c", state="running"}', values: '1x30'}
     alert_rule_test:
       - eval_time: 4m
         alertname: ArbiterSplitBrain
@@ -302,7 +376,7 @@ tests:
       - eval_time: 4m
         alertname: ArbiterMemberDown
         exp_alerts:
-          - exp_labels: {group: "shop", member: "b", severity: "warning"}
+          - exp_labels: {group: "shop", member: "b", site: "north", severity: "warning"}
             exp_annotations:
               summary: "Member b of shop is down"
               description: "Its server does not respond to its agent, or the agent is unreachable. Run 'hactl status'."
@@ -411,61 +485,57 @@ tests:
     interval: 10s
     input_series:
       - *master
-      - {series: 'ha_problems{group="shop", code="WRITES_WAITING_FOR_ACKS", severity="critical", instance="m1"}', values: '1x30'}
-      - {series: 'ha_group_writable{group="shop", instance="m1"}', values: '1x30'}
-      - {series: 'ha_problems{code="TLS_CERTIFICATE_REJECTED", severity="critical", instance="m2"}', values: '1x30'}
+      - {series: 'ha_problems{group="shop", code="PRIMARY_ROLLED_BACK", severity="critical"}', values: '1x30'}
+      - {series: 'ha_problems{code="ENDPOINT_NO_LEADER", severity="critical"}', values: '1x30'}
     alert_rule_test:
       - eval_time: 4m
         alertname: ArbiterCriticalProblem
         exp_alerts:
-          - exp_labels: {group: "shop", code: "WRITES_WAITING_FOR_ACKS", severity: "critical"}
+          - exp_labels: {group: "shop", code: "PRIMARY_ROLLED_BACK", severity: "critical"}
             exp_annotations:
-              summary: "Critical problem WRITES_WAITING_FOR_ACKS in shop"
-              description: "Run 'hactl status' for the message and 'hactl explain WRITES_WAITING_FOR_ACKS' for the fix."
+              summary: "Critical problem PRIMARY_ROLLED_BACK in shop"
+              description: "Run 'hactl status' for the message and 'hactl explain PRIMARY_ROLLED_BACK' for the fix."
               runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#troubleshooting"
-          - exp_labels: {code: "TLS_CERTIFICATE_REJECTED", severity: "critical"}
+          - exp_labels: {code: "ENDPOINT_NO_LEADER", severity: "critical"}
             exp_annotations:
-              summary: "Critical problem TLS_CERTIFICATE_REJECTED"
-              description: "Run 'hactl status' for the message and 'hactl explain TLS_CERTIFICATE_REJECTED' for the fix."
-              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#troubleshooting"
-  - name: ArbiterCriticalProblem ignores only the failover blockers of groups under maintenance
-    interval: 10s
-    input_series:
-      - *master
-      - {series: 'ha_problems{group="shop", code="MEMBER_IN_DOWNTIME", severity="info"}', values: '1x30'}
-      - {series: 'ha_problems{group="shop", code="TOO_FEW_REPLICAS", severity="critical"}', values: '1x30'}
-      - {series: 'ha_problems{group="shop", code="WRITES_WAITING_FOR_ACKS", severity="critical"}', values: '1x30'}
-      - {series: 'ha_problems{group="cart", code="MEMBER_OUT_OF_SERVICE", severity="warning"}', values: '1x30'}
-      - {series: 'ha_problems{group="cart", code="NO_ELIGIBLE_CANDIDATE", severity="critical"}', values: '1x30'}
-      - {series: 'ha_problems{group="mail", code="FAILOVER_PAUSED", severity="critical"}', values: '1x30'}
-      - {series: 'ha_problems{group="mail", code="SEMI_SYNC_NOT_ACTIVE", severity="critical"}', values: '1x30'}
-      - {series: 'ha_problems{group="news", code="REBUILD_IN_PROGRESS", severity="warning"}', values: '1x30'}
-      - {series: 'ha_problems{group="news", code="TOO_FEW_REPLICAS", severity="critical"}', values: '1x30'}
-      - {series: 'ha_problems{group="bank", code="TOO_FEW_REPLICAS", severity="critical"}', values: '1x30'}
-    alert_rule_test:
-      - eval_time: 4m
-        alertname: ArbiterCriticalProblem
-        exp_alerts:
-          - exp_labels: {group: "shop", code: "WRITES_WAITING_FOR_ACKS", severity: "critical"}
-            exp_annotations:
-              summary: "Critical problem WRITES_WAITING_FOR_ACKS in shop"
-              description: "Run 'hactl status' for the message and 'hactl explain WRITES_WAITING_FOR_ACKS' for the fix."
-              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#troubleshooting"
-          - exp_labels: {group: "bank", code: "TOO_FEW_REPLICAS", severity: "critical"}
-            exp_annotations:
-              summary: "Critical problem TOO_FEW_REPLICAS in bank"
-              description: "Run 'hactl status' for the message and 'hactl explain TOO_FEW_REPLICAS' for the fix."
+              summary: "Critical problem ENDPOINT_NO_LEADER"
+              description: "Run 'hactl status' for the message and 'hactl explain ENDPOINT_NO_LEADER' for the fix."
               runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#troubleshooting"
   - name: ArbiterCriticalProblem is quiet
     interval: 10s
     input_series:
+      - {series: 'ha_problems{group="shop", code="TOO_FEW_REPLICAS", severity="critical"}', values: '1x30'}
+      - {series: 'ha_problems{group="shop", code="MEMBER_ADDRESS_CHANGED", severity="warning"}', values: '1x30'}
+      - {series: 'ha_problems{code="MASTER_DISK_STALLED", severity="critical"}', values: '1x30'}
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: ArbiterCriticalProblem
+        exp_alerts: []
+  - name: ArbiterAtRisk fires
+    interval: 10s
+    input_series:
+      - *master
+      - {series: 'ha_problems{group="shop", code="PEER_LEASE_DENIED", severity="critical"}', values: '1x30'}
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: ArbiterAtRisk
+        exp_alerts:
+          - exp_labels: {group: "shop", code: "PEER_LEASE_DENIED", severity: "warning"}
+            exp_annotations:
+              summary: "PEER_LEASE_DENIED in shop would make another failure worse"
+              description: "Run 'hactl status' for the message and 'hactl explain PEER_LEASE_DENIED' for the fix."
+              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#troubleshooting"
+  - name: ArbiterAtRisk is quiet
+    interval: 10s
+    input_series:
       - {series: 'ha_problems{group="shop", code="REPLICATION_LAG_HIGH", severity="warning"}', values: '1x30'}
       - {series: 'ha_problems{group="shop", code="FAILOVER_PAUSED", severity="critical"}', values: '1x30'}
+      - {series: 'ha_problems{group="shop", code="TOO_FEW_REPLICAS", severity="critical"}', values: '1x30'}
       - {series: 'ha_problems{group="cart", code="SERVER_DOWN", severity="critical"}', values: '1x30'}
       - {series: 'ha_group_writable{group="cart"}', values: '0x30'}
     alert_rule_test:
       - eval_time: 4m
-        alertname: ArbiterCriticalProblem
+        alertname: ArbiterAtRisk
         exp_alerts: []
   - name: ArbiterAgentDisconnected fires
     interval: 10s
@@ -634,7 +704,7 @@ tests:
           - exp_labels: {group: "shop", severity: "critical"}
             exp_annotations:
               summary: "DNS records of shop are not up to date"
-              description: "At least one DNS server does not return the current records, so clients may not find the primary. 'hactl dns' names the server."
+              description: "A DNS server returns outdated records, or none responds, so clients may not find the primary. 'hactl dns' names the server."
               runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#dns_pending"
   - name: ArbiterDnsPending is quiet
     interval: 10s
@@ -811,7 +881,7 @@ tests:
       - eval_time: 4m
         alertname: ArbiterCertificateExpiring
         exp_alerts:
-          - exp_labels: {instance: "m1", severity: "critical"}
+          - exp_labels: {instance: "m1", severity: "warning"}
             exp_annotations:
               summary: "A certificate of m1 expires in 10d 0h 0m 0s"
               description: "Expiry closes open connections. If the certificates of the masters and agents expire together, all writes stop. Renew them; no restart is needed."
@@ -823,6 +893,28 @@ tests:
     alert_rule_test:
       - eval_time: 4m
         alertname: ArbiterCertificateExpiring
+        exp_alerts: []
+  - name: ArbiterCertificateAboutToExpire fires
+    interval: 10s
+    input_series:
+      - *master
+      - {series: 'ha_certificate_expiry_timestamp_seconds{instance="m1"}', values: '3840x30'}
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: ArbiterCertificateAboutToExpire
+        exp_alerts:
+          - exp_labels: {instance: "m1", severity: "critical"}
+            exp_annotations:
+              summary: "A certificate of m1 expires in 1h 0m 0s"
+              description: "Expiry closes open connections. If the certificates of the masters and agents expire together, all writes stop. Renew them; no restart is needed."
+              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#rejected-or-expiring-certificate"
+  - name: ArbiterCertificateAboutToExpire is quiet
+    interval: 10s
+    input_series:
+      - {series: 'ha_certificate_expiry_timestamp_seconds{instance="m1"}', values: '864240x30'}
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: ArbiterCertificateAboutToExpire
         exp_alerts: []
   - name: ArbiterCertificateFilesUnusable fires
     interval: 10s

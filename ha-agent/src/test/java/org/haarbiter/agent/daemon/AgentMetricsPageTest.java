@@ -3,9 +3,12 @@ package org.haarbiter.agent.daemon;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.prometheus.client.Collector.MetricFamilySamples.Sample;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.haarbiter.agent.core.MemberIdentity;
 import org.haarbiter.agent.engine.memory.MemoryEngine;
@@ -49,6 +52,12 @@ class AgentMetricsPageTest {
                     .toList();
         }
         MetricsPage.check("## Agent", rows);
+        Matcher kept = Pattern.compile("regex: \"(ha_[^\"]+)\"")
+                .matcher(Files.readString(Path.of("../conf/prometheus/prometheus.yml")));
+        assertThat(kept.find()).isTrue();
+        assertThat(rows)
+                .as("the sample keeps every metric")
+                .allMatch(row -> row.name().matches(kept.group(1)));
     }
 
     private static List<Sample> problems(AgentNode node) {

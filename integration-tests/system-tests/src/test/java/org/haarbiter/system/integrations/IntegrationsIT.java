@@ -44,7 +44,7 @@ import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
- * Tests embedded DNS (with a BIND secondary), HAProxy, Prometheus and Alertmanager against a MariaDB group during a
+ * Tests embedded DNS (with a BIND secondary) and HAProxy against a MariaDB group during a
  * failover and a quorum loss. The tests share the cluster and run in order.
  */
 @Tag("routing")
@@ -59,7 +59,6 @@ class IntegrationsIT {
 
     private static TestCluster cluster;
     private static HaproxyFixture haproxy;
-    private static PrometheusFixture prometheus;
 
     @BeforeAll
     static void startCluster() throws Exception {
@@ -70,8 +69,7 @@ class IntegrationsIT {
                         .withEmbeddedDns()));
         cluster.recover(TIMEOUT);
         haproxy = RESOURCES.add(new HaproxyFixture(cluster));
-        prometheus = RESOURCES.add(new PrometheusFixture(cluster));
-        prometheus.start();
+
         // Both return the first primary before the failover, so that the tests after it show a change.
         RESOURCES.add(GuideResolvers.startResolver(cluster));
         awaitPrimaryAt(GuideResolvers.resolverAddress(cluster), cluster.dns().writeName());
@@ -135,21 +133,8 @@ class IntegrationsIT {
     }
 
     @Test
-    @Order(3)
-    void prometheusScrapesEveryProcessAndEvaluatesEveryRule() {
-        int processes = cluster.masters().names().size() + MEMBERS;
-        prometheus.awaitValue("sum(up)", up -> up == processes);
-        prometheus.awaitValue("max(ha_group_writable)", writable -> writable == 1);
-        prometheus.awaitValue("max(ha_group_candidates)", candidates -> candidates == MEMBERS - 1);
-        prometheus.awaitValue(
-                "max(ha_lease_remaining_seconds)",
-                seconds -> seconds > 0 && seconds * 1_000 <= TestClusterSpec.LONG_LEASE_MILLIS);
-        prometheus.awaitHealthyRules();
-    }
-
-    @Test
     @Order(4)
-    void dnsHaproxyAndAlertsFollowOneFailover() throws Exception {
+    void dnsAndHaproxyFollowOneFailover() throws Exception {
         AtomicBoolean stop = new AtomicBoolean();
         FutureTask<Long> polls = new FutureTask<>(() -> haproxy.pollWriteBackend(stop));
         WriteWorkload proxied = WriteWorkload.start(
@@ -175,7 +160,6 @@ class IntegrationsIT {
         assertThat(polls.get()).as("polls of HAProxy's write backend").isGreaterThan(20);
         awaitOnAllServers(
                 cluster, cluster.dns().writeName(), "A", primary.address().host());
-        prometheus.awaitAlert("/chat", "ArbiterGroupSwitched");
     }
 
     @Test
@@ -333,7 +317,7 @@ class IntegrationsIT {
 
     @Test
     @Order(7)
-    void lastMasterServesDnsAndAlertFiresWithoutQuorum() throws Exception {
+    void lastMasterServesDnsWithoutQuorum() throws Exception {
         String primary = cluster.awaitPrimary(TIMEOUT).address().host();
         String leader = cluster.masters().awaitLeader(TIMEOUT);
         List<String> names = List.copyOf(cluster.masters().names());
@@ -351,7 +335,6 @@ class IntegrationsIT {
         HostPort survivorDns = cluster.dns().embeddedServers().get(names.indexOf(survivor));
         awaitStaleState(survivorDns);
         assertThat(DnsQuery.query(survivorDns, cluster.dns().writeName(), "A")).containsExactly(primary);
-        prometheus.awaitAlert("/sms", "ArbiterNoLeader");
 
         // The survivor restarts without a quorum, so it cannot know whether its state on disk is current.
         ChildProcess restarted = cluster.master(survivor);

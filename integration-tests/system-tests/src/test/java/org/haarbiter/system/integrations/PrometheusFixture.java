@@ -21,7 +21,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.function.DoublePredicate;
-import java.util.stream.Collectors;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.net.FreeEndpoint;
 import org.haarbiter.testkit.ChildProcess;
@@ -42,21 +41,31 @@ final class PrometheusFixture implements AutoCloseable {
     private final HttpClient client = HttpClient.newHttpClient();
     private final ConcurrentLinkedQueue<Message> messages = new ConcurrentLinkedQueue<>();
     private final HostPort address;
+    private final HostPort alertmanagerAddress;
     private final HttpServer webhook;
     private final ChildProcess alertmanager;
     private final ChildProcess prometheus;
 
     private record Message(String path, JsonNode body) {
-        boolean isFiring(String alert) {
-            return body.at("/status").asText().equals("firing")
-                    && body.at("/alerts").findValuesAsText("alertname").contains(alert);
+        /** The firing alerts, each as its name and any group or site, sorted. */
+        List<String> firing() {
+            return body.path("alerts")
+                    .valueStream()
+                    .filter(alert -> alert.path("status").asText().equals("firing"))
+                    .map(alert -> alert.path("labels"))
+                    .map(labels -> (labels.path("alertname").asText() + " "
+                                    + labels.path("group")
+                                            .asText(labels.path("site").asText()))
+                            .strip())
+                    .sorted()
+                    .toList();
         }
     }
 
     /** Writes the configuration files and starts the webhook. */
     PrometheusFixture(TestCluster cluster) throws IOException {
         Path workDir = cluster.spec().workDir();
-        HostPort alertmanagerAddress = FreeEndpoint.at("127.0.0.1");
+        alertmanagerAddress = FreeEndpoint.at("127.0.0.1");
         address = FreeEndpoint.at("127.0.0.1");
         webhook = startWebhook();
         alertmanager = newAlertmanager(
@@ -86,11 +95,27 @@ final class PrometheusFixture implements AutoCloseable {
         await("each rule is evaluated", () -> rulesAreHealthy(address));
     }
 
-    /** Waits until the Alertmanager has sent the firing alert to the path, which is {@code /chat} or {@code /sms}. */
-    void awaitAlert(String path, String alert) {
+    /** The notifications so far to {@code /sms}, {@code /chat} or {@code /mail}, each as its {@linkplain Message#firing firing alerts}. */
+    List<List<String>> notifications(String path) {
+        return messages.stream()
+                .filter(message -> message.path().equals(path))
+                .map(Message::firing)
+                .toList();
+    }
+
+    void awaitNotification(String path, String alert) {
         await(
                 alert + " is sent to " + path,
-                () -> messages.stream().anyMatch(message -> message.path().equals(path) && message.isFiring(alert)));
+                () -> notifications(path).stream().anyMatch(alerts -> alerts.contains(alert)));
+    }
+
+    /** Waits until Alertmanager has received an alert of this name, and inhibits it. */
+    void awaitInhibited(String alert) {
+        await(
+                alert + " is inhibited",
+                () -> get(alertmanagerAddress, "/api/v2/alerts?active=false")
+                        .findValuesAsText("alertname")
+                        .contains(alert));
     }
 
     private HttpServer startWebhook() throws IOException {
@@ -107,7 +132,7 @@ final class PrometheusFixture implements AutoCloseable {
         return server;
     }
 
-    /** The samples, with this machine's addresses and a shorter interval. */
+    /** The samples, with this machine's addresses, and without TLS and the token. */
     private static ChildProcess newPrometheus(
             Path workDir, TestCluster cluster, HostPort address, HostPort alertmanager) throws IOException {
         Path directory = Files.createDirectories(workDir.resolve("prometheus"));
@@ -115,16 +140,15 @@ final class PrometheusFixture implements AutoCloseable {
         List<HostPort> masters = cluster.masters().names().stream()
                 .map(cluster.masters()::adminAddress)
                 .toList();
-        List<HostPort> agents = new ArrayList<>();
-        cluster.servers()
-                .sqlGroup()
-                .servers()
-                .forEach(server -> agents.add(cluster.agents().metricsAddress(server)));
         String settings = Files.readString(CONF.resolve("prometheus.yml"))
-                .replace("interval: 5s", "interval: 1s")
-                .replace("[\"10.0.0.30:9093\"]", yamlList(List.of(alertmanager)))
-                .replace("[\"10.0.1.11:7301\", \"10.0.2.11:7301\", \"10.0.3.11:7301\"]", yamlList(masters))
-                .replace("[\"10.0.1.21:9101\", \"10.0.1.22:9101\", \"10.0.1.23:9101\"]", yamlList(agents));
+                .replace("10.0.0.30:9093", alertmanager.toString())
+                .replace("https", "http")
+                .replaceAll("(?m)^ +(tls_config|authorization): &.*\n", "")
+                .replace(", tls_config: *tls, authorization: *token", "");
+        for (int i = 1; i <= masters.size(); i++) {
+            settings = settings.replace(
+                    "10.0." + i + ".11:7301", masters.get(i - 1).toString());
+        }
         assertThat(settings).doesNotContain("10.0.");
         Path file = Files.writeString(directory.resolve("prometheus.yml"), settings);
         return process(
@@ -135,16 +159,15 @@ final class PrometheusFixture implements AutoCloseable {
                 "--web.listen-address=" + address);
     }
 
-    private static String yamlList(List<HostPort> addresses) {
-        return addresses.stream().map(a -> "\"" + a + "\"").collect(Collectors.joining(", ", "[", "]"));
-    }
-
     private static ChildProcess newAlertmanager(Path workDir, HostPort address, int webhookPort) throws IOException {
         Path directory = Files.createDirectories(workDir.resolve("alertmanager"));
         String settings = Files.readString(CONF.resolve("alertmanager.yml"))
                 .replace("https://chat.example.com/hooks/databases", "http://127.0.0.1:" + webhookPort + "/chat")
                 .replace(
                         "https://sms.example.com/send?to=databases-on-call", "http://127.0.0.1:" + webhookPort + "/sms")
+                .replaceFirst(
+                        "(- name: mail\n) +email_configs:\n( +)- to: .*",
+                        "$1    webhook_configs:\n$2- url: http://127.0.0.1:" + webhookPort + "/mail")
                 // No mail server listens there.
                 .replace("mail.example.com:587", "127.0.0.1:1");
         assertThat(settings).doesNotContain("https://");
@@ -166,17 +189,17 @@ final class PrometheusFixture implements AutoCloseable {
         return new ChildProcess(program, Host.local(), command, directory.resolve("log"));
     }
 
-    private JsonNode get(HostPort prometheus, String path) throws IOException {
+    private JsonNode get(HostPort server, String path) throws IOException {
         try {
             HttpResponse<String> response = client.send(
-                    HttpRequest.newBuilder(URI.create("http://" + prometheus + path))
+                    HttpRequest.newBuilder(URI.create("http://" + server + path))
                             .timeout(Duration.ofSeconds(5))
                             .build(),
                     HttpResponse.BodyHandlers.ofString());
             if (response.statusCode() != 200) {
                 throw new IOException(path + ": " + response.statusCode() + " " + response.body());
             }
-            return json.readTree(response.body()).at("/data");
+            return json.readTree(response.body());
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new IOException("interrupted", e);
@@ -186,12 +209,11 @@ final class PrometheusFixture implements AutoCloseable {
     /** The current value of an expression, or NaN if it has no series. */
     private double value(HostPort prometheus, String expression) throws IOException {
         String query = "/api/v1/query?query=" + URLEncoder.encode(expression, StandardCharsets.UTF_8);
-        return get(prometheus, query).at("/result/0/value/1").asDouble(Double.NaN);
+        return get(prometheus, query).at("/data/result/0/value/1").asDouble(Double.NaN);
     }
 
     private boolean rulesAreHealthy(HostPort prometheus) throws IOException {
-        List<String> health =
-                get(prometheus, "/api/v1/rules").at("/groups/0/rules").findValuesAsText("health");
+        List<String> health = get(prometheus, "/api/v1/rules").findValuesAsText("health");
         return !health.isEmpty() && health.stream().allMatch("ok"::equals);
     }
 

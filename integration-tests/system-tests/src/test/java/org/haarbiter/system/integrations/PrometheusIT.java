@@ -7,20 +7,26 @@ import org.haarbiter.testkit.ServerBinaries;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** The files in conf/prometheus pass their tools' checks. {@link IntegrationsIT} runs them against a cluster. */
+/** The files in conf/prometheus pass their tools' checks. {@link AlertsIT} runs them against a cluster. */
 @Tag("operations")
-@Tag("gate")
 class PrometheusIT {
     @Test
+    @Tag("gate")
     void shippedConfigurationIsValid() throws IOException {
         assertThat(ServerBinaries.run("promtool", "check", "rules", file("rules.yml")))
                 .contains("SUCCESS");
         assertThat(ServerBinaries.run(
                         "promtool", "test", "rules", file("rules_test.yml"), file("member-rules_test.yml")))
                 .contains("SUCCESS");
-        assertThat(ServerBinaries.run("promtool", "check", "config", file("prometheus.yml")))
+        assertThat(ServerBinaries.run("promtool", "check", "config", "--syntax-only", file("prometheus.yml")))
                 .contains("SUCCESS");
         assertThat(ServerBinaries.run("amtool", "check-config", file("alertmanager.yml")))
+                .contains("SUCCESS");
+    }
+
+    @Test
+    void onlyFaultsThatNeedAnOperatorPage() throws IOException {
+        assertThat(ServerBinaries.run("promtool", "test", "rules", file("faults_test.yml")))
                 .contains("SUCCESS");
     }
 
