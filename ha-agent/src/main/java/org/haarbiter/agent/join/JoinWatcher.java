@@ -13,8 +13,8 @@ import java.util.function.Supplier;
 import org.haarbiter.common.join.JoinException;
 import org.haarbiter.common.join.JoinProgress;
 import org.haarbiter.common.join.JoinProgress.State;
-import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.model.text.TextSanitizer;
 
 /** Shows the progress of a new member until it is a replica. Stateless. */

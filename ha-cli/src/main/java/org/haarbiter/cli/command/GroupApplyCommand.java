@@ -17,7 +17,6 @@ import org.haarbiter.common.api.GroupView;
 import org.haarbiter.common.api.PolicyPatch;
 import org.haarbiter.common.api.TrafficClassSpec;
 import org.haarbiter.common.model.text.ErrorText;
-import org.haarbiter.common.settings.SettingsException;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
