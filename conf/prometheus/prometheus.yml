@@ -16,7 +16,8 @@ scrape_configs:
   - job_name: ha-master
     scheme: https
     tls_config: &tls {ca_file: ha-arbiter-ca.crt}
-    authorization: &token {credentials_file: ha-arbiter.token}
+    # The discovery of Prometheus 2.42 has no default for the type.
+    authorization: &token {type: Bearer, credentials_file: ha-arbiter.token}
     # Each master lists all targets. With several, discovery also works if Prometheus starts while one is down.
     http_sd_configs: &masters
       - {url: "https://10.0.1.11:7301/v1/targets", refresh_interval: 15s, tls_config: *tls, authorization: *token}
