@@ -56,7 +56,8 @@ final class GroupProblemFinder {
             ProblemCode.SECURE_FILE_PRIV_UNSET,
             ProblemCode.SOURCE_NOT_VERIFIED,
             ProblemCode.CONNECTION_NOT_SECURE,
-            ProblemCode.NO_SWITCHOVER_BEFORE_STOP);
+            ProblemCode.NO_SWITCHOVER_BEFORE_STOP,
+            ProblemCode.REBUILD_TOOL_MISSING);
 
     /**
      * The group's state and problems.

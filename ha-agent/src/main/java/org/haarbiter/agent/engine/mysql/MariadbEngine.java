@@ -35,6 +35,7 @@ import org.haarbiter.agent.engine.mysql.client.SqlDialect;
 import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
 import org.haarbiter.agent.engine.mysql.rebuild.BackupServer;
 import org.haarbiter.agent.engine.mysql.rebuild.ErrantTransactionExporter;
+import org.haarbiter.agent.engine.mysql.rebuild.ExternalTools;
 import org.haarbiter.agent.engine.mysql.rebuild.MariadbBackupRestore;
 import org.haarbiter.agent.engine.mysql.rebuild.MariadbErrantTransactions;
 import org.haarbiter.agent.engine.mysql.replication.ApplierErrorTracker;
@@ -435,6 +436,7 @@ public final class MariadbEngine extends SqlEngine {
                 (session, deadline, found) -> controlsScheduler = MariadbEligibilityChecks.checkPrivileges(
                         session, settings().agent().user(), deadline, found));
         MysqlEligibilityChecks.checkStartOptions(checks, "slave_skip_errors", SqlDialect.MARIADB);
+        ExternalTools.check(checks, settings().rebuild(), SqlDialect.MARIADB);
     }
 
     // Commands.

@@ -29,6 +29,7 @@ import org.haarbiter.agent.engine.mysql.client.ResumableQuery;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
 import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
 import org.haarbiter.agent.engine.mysql.rebuild.ErrantTransactionExporter;
+import org.haarbiter.agent.engine.mysql.rebuild.ExternalTools;
 import org.haarbiter.agent.engine.mysql.rebuild.MysqlClone;
 import org.haarbiter.agent.engine.mysql.rebuild.MysqlErrantTransactions;
 import org.haarbiter.agent.engine.mysql.replication.ApplierErrorTracker;
@@ -320,6 +321,7 @@ public final class MysqlEngine extends SqlEngine {
     @Override
     public void checkStaticSettings(CheckRunner checks) throws MysqlException {
         MysqlEligibilityChecks.checkStaticSettings(checks, settings().agent().user());
+        ExternalTools.check(checks, settings().rebuild(), SqlDialect.MYSQL);
     }
 
     /**

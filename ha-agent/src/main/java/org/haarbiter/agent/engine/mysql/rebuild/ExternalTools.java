@@ -8,9 +8,16 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.stream.Stream;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.ServerCommands;
+import org.haarbiter.agent.engine.mysql.checks.CheckRunner;
+import org.haarbiter.agent.engine.mysql.checks.ProblemCollector;
+import org.haarbiter.agent.engine.mysql.client.MysqlException;
+import org.haarbiter.agent.engine.mysql.client.RebuildSettings;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.ChildProcesses;
 import org.jspecify.annotations.Nullable;
@@ -41,7 +48,7 @@ public final class ExternalTools {
      */
     Path find(String name) throws EngineException {
         List<String> rejected = new ArrayList<>();
-        for (Path candidate : candidates(name)) {
+        for (Path candidate : candidates(name, System.getenv("PATH"))) {
             if (!Files.isExecutable(candidate)) {
                 continue;
             }
@@ -60,12 +67,41 @@ public final class ExternalTools {
                 + ": install it on the agent's host, or set server.tools-directory");
     }
 
-    private List<Path> candidates(String name) {
+    /** Reports missing programs before a rebuild needs them. */
+    public static void check(CheckRunner checks, RebuildSettings settings, SqlDialect dialect) throws MysqlException {
+        checks.runAdvisory(
+                "programs for a rebuild",
+                (session, deadline, found) -> ProblemCollector.addIfAny(
+                        found.problems(), missingToolsProblem(settings, dialect, System.getenv("PATH"))));
+    }
+
+    /** The problem if the settings prepare for rebuilds, but a program that these need is not installed; otherwise null. */
+    static @Nullable Problem missingToolsProblem(RebuildSettings settings, SqlDialect dialect, @Nullable String path) {
+        boolean mariadb = dialect == SqlDialect.MARIADB;
+        if (mariadb ? settings.backupPort() == 0 : settings.toolsDirectory() == null) {
+            return null;
+        }
+        ExternalTools tools = new ExternalTools(settings.toolsDirectory(), dialect);
+        List<String> missing = (mariadb
+                        ? Stream.of("mariadb-backup", "mbstream", "mariadb-binlog")
+                        : Stream.of("mysqlbinlog"))
+                .filter(name -> tools.candidates(name, path).stream().noneMatch(Files::isExecutable))
+                .toList();
+        return missing.isEmpty()
+                ? null
+                : Problem.warning(
+                        ProblemCode.REBUILD_TOOL_MISSING,
+                        "A rebuild of this member" + (mariadb ? ", or from it, " : " ")
+                                + "would fail, because the agent cannot find " + String.join(", ", missing) + ".",
+                        "Install " + missing.get(0) + " in the server's version, or set server.tools-directory.");
+    }
+
+    private List<Path> candidates(String name, @Nullable String path) {
         List<Path> found = new ArrayList<>();
         if (directory != null) {
             found.add(directory.resolve(name));
         }
-        String path = System.getenv("PATH");
+
         for (String part : path == null ? new String[0] : path.split(":", -1)) {
             if (!part.isEmpty()) {
                 found.add(Path.of(part, name));
