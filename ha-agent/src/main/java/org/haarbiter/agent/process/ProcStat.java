@@ -110,7 +110,7 @@ final class ProcStat {
             return "is a zombie";
         }
         if ((flags & PF_EXITING) != 0) {
-            return "is releasing its resources";
+            return "is exiting";
         }
         if ((flags & PF_SIGNALED) != 0) {
             return "was killed by a signal";

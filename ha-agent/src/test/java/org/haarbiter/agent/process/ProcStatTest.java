@@ -36,7 +36,7 @@ class ProcStatTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"Z,0,0,zombie", "X,0,0,zombie", "R,4,0,releasing", "D,1024,0,signal", "T,0,256,SIGKILL"})
+    @CsvSource({"Z,0,0,zombie", "X,0,0,zombie", "R,4,0,exiting", "D,1024,0,signal", "T,0,256,SIGKILL"})
     void detectsEveryExitIndicator(String state, long flags, long pending, String exitReason) {
         assertThat(parse("mysqld", state, flags, pending).exitReason()).contains(exitReason);
     }

@@ -106,7 +106,7 @@ class EvacuateTest {
     @Test
     void pausesAndResumesSite() {
         assertThat(hactl("pause", "--site", "north", "--for", "2h", REASON).out())
-                .isEqualTo("the groups whose primary is in site north are paused for 7200 s\n");
+                .isEqualTo("the groups whose primary is in site north are paused for 2 h\n");
         assertThat(hactl("status").out())
                 .containsPattern("FAILOVER_PAUSED north: .*alice@desk until [0-9T:Z-]+: work on the power")
                 .containsPattern("FAILOVER_PAUSED orders: .*\\n.*hactl resume --site north --reason")

@@ -687,7 +687,7 @@ class HactlTest {
         assertThat(hactl("downtime", "orders", "db-2", "--end", REASON).err())
                 .contains("rejected: db-2 of group 'orders' is not in downtime");
         assertThat(hactl("downtime", "orders", "db-2", "--for", "2h", REASON).out())
-                .isEqualTo("db-2 is in downtime for 7200 s\n");
+                .isEqualTo("db-2 is in downtime for 2 h\n");
 
         arbiter.server("orders/db-2").problems =
                 List.of(Problem.warning(ProblemCode.DISK_FULL, "Its disk is out.", ""));
@@ -707,7 +707,7 @@ class HactlTest {
 
     @Test
     void pauseAndResume() {
-        assertThat(hactl("pause", "orders", "--for", "15m", REASON).out()).isEqualTo("paused for 900 s\n");
+        assertThat(hactl("pause", "orders", "--for", "15m", REASON).out()).isEqualTo("paused for 15 min\n");
         assertThat(hactl("status").out())
                 .containsPattern("FAILOVER_PAUSED orders: .*alice@desk until 2[0-9T:-]+Z: planned work");
         assertThat(hactl("pause", "orders", "--for", "0s", REASON).err()).contains("--for: '0s'");

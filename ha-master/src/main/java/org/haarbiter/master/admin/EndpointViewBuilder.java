@@ -117,7 +117,7 @@ final class EndpointViewBuilder {
                     remedy);
         }
         return endpoint.state().health() == CheckedEndpoint.Health.UNCHECKED
-                ? Problem.warning(
+                ? Problem.info(
                         ProblemCode.ENDPOINT_UNCHECKED,
                         subject + " has not been checked by a majority of the masters yet.",
                         "")

@@ -10,6 +10,7 @@ import java.util.stream.Collectors;
 import org.haarbiter.common.api.DnsNamesView;
 import org.haarbiter.common.api.GroupState;
 import org.haarbiter.common.api.MemberView;
+import org.haarbiter.common.model.DurationFormat;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.Problem;
@@ -328,7 +329,8 @@ final class GroupProblemFinder {
                                 + " replica(s) must acknowledge each, " + Math.max(0, report.syncReplicas())
                                 + " are attached"
                                 + (report.waitingMillis() > 0
-                                        ? ", and one write has waited " + report.waitingMillis() + " ms."
+                                        ? ", and one write has waited " + DurationFormat.format(report.waitingMillis())
+                                                + "."
                                         : "."));
     }
 

@@ -23,6 +23,7 @@ import org.haarbiter.common.api.ScheduledView;
 import org.haarbiter.common.api.TrafficClassSpec;
 import org.haarbiter.common.api.WhyView;
 import org.haarbiter.common.model.ClusterNode;
+import org.haarbiter.common.model.DurationFormat;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.Problem;
@@ -292,13 +293,13 @@ final class GroupViewBuilder {
                             ? ", and is " + remaining
                                     + " messages behind the end of the stream that its consumer has seen"
                             : "")
-                    + (report.lagMillis() > 0 ? ", the oldest for " + report.lagMillis() + " ms" : "")
+                    + (report.lagMillis() > 0 ? ", the oldest for " + DurationFormat.format(report.lagMillis()) : "")
                     + (report.sourceLastSeenMillis() < 0
                             ? "; its consumer has not queried the end of the stream yet"
                             : "; its consumer queried the end of the stream "
-                                    + (report.sourceLastSeenMillis()
+                                    + DurationFormat.format(report.sourceLastSeenMillis()
                                             + Views.millis(snapshot.nowNanos() - lastReport.arrivedNanos()))
-                                    + " ms ago"));
+                                    + " ago"));
             ClusterNode node = report.node();
             if (node != null) {
                 node.stats().forEach(stat -> messages.add(member + ", " + stat));

@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.SortedMap;
 import org.haarbiter.common.api.WhyView.Guarantee;
+import org.haarbiter.common.model.DurationFormat;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.WatchdogStatus;
 import org.haarbiter.master.core.observed.EligibilityCheck;
@@ -281,7 +282,7 @@ final class GuaranteeDescriber {
             text.append(
                     lastSeenMillis < 0
                             ? ", and has not reached the stream yet"
-                            : ", as of " + lastSeenMillis + " ms ago");
+                            : ", as of " + DurationFormat.format(lastSeenMillis) + " ago");
         }
         return text.toString();
     }

@@ -516,7 +516,7 @@ final class MemberProblemFinder {
             OptionalLong count = errant.sizeOfDifference();
             found.add(Problem.warning(
                             ProblemCode.ERRANT_TRANSACTIONS,
-                            "The replica has " + (count.isPresent() ? count.getAsLong() + " " : "") + "errant "
+                            "The replica has " + (count.orElse(0) > 1 ? count.getAsLong() + " " : "") + "errant "
                                     + report.protocol().unit() + " that " + primary + " lacks: " + errant + ".",
                             "To drop them, run 'hactl fence " + name + " " + report.member()
                                     + " --reason ...', then 'hactl rebuild' and 'hactl unfence'.")

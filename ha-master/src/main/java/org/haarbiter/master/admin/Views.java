@@ -26,6 +26,7 @@ import org.haarbiter.common.api.SiteSummary;
 import org.haarbiter.common.api.StatusView;
 import org.haarbiter.common.api.TransitionView;
 import org.haarbiter.common.api.WhyView;
+import org.haarbiter.common.model.DurationFormat;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerChange.Purpose;
@@ -442,7 +443,11 @@ public final class Views {
         for (MasterView master : unreachable) {
             int spare = voters - unreachable.size() - majority(voters);
             String message = "The master at " + master.raft() + " is unreachable from " + masterInfo.name() + "."
-                    + (spare < 0 ? "" : " " + spare + " more may fail before quorum is lost.");
+                    + (spare < 0
+                            ? ""
+                            : spare == 0
+                                    ? " If another master fails, the quorum is lost."
+                                    : " The quorum survives the failure of " + spare + " more.");
             String firstRemedy = "Start it, or check its log and the network.";
             Remedy remedy = masterInfo.leader().isEmpty()
                     ? new Remedy(firstRemedy, "")
@@ -477,6 +482,8 @@ public final class Views {
 
     /** Formats a duration for a message, such as {@code 4.2 s}. */
     static String seconds(long nanos) {
-        return String.format(Locale.ROOT, "%.1f s", nanos / 1e9);
+        return nanos < 1_000_000_000
+                ? String.format(Locale.ROOT, "%.1f s", nanos / 1e9)
+                : DurationFormat.format(millis(nanos));
     }
 }

@@ -471,7 +471,7 @@ public final class MasterNode implements AutoCloseable {
                         ProblemCode.TLS_CERTIFICATE_REJECTED,
                         "The master's certificate does not name " + sentinel.host()
                                 + ", so clients that connect to its Sentinel port at that address reject it.",
-                        "Issue a certificate that also names this host with make-certs.sh.");
+                        "Issue a certificate that also names this host, or give the Sentinel port an address that the certificate names.");
     }
 
     /**

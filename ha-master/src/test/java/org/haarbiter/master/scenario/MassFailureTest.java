@@ -85,7 +85,7 @@ class MassFailureTest extends TenGroupFixture {
         advance(STEP_MILLIS);
         assertThat(explain(0)).as("m2 reaches it").contains("a is reachable");
         reportFromPeer("m2", Set.of(), 29);
-        assertThat(explain(0)).contains("no heartbeat from a for 1300 ms");
+        assertThat(explain(0)).contains("no heartbeat from a for 1.3 s");
     }
 
     private static PeerLivenessReport reportWithGap() {

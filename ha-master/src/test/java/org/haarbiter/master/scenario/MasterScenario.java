@@ -922,7 +922,7 @@ final class MasterScenario {
             Explanation decisive = decisiveExplanation(currentLeader);
             // Ignore durations that grow with every heartbeat.
             String blockText = decisive.outcome().equals("blocks")
-                    ? decisive.rule() + " " + decisive.message().replaceAll("[0-9]+ ms", "N ms")
+                    ? decisive.rule() + " " + decisive.message().replaceAll("[0-9.]+ (ms|s|min)\\b", "N ms")
                     : "";
             if (!blockText.isEmpty() && !blockText.equals(printedBlock)) {
                 print(decisive);

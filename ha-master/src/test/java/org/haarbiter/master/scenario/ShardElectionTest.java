@@ -94,7 +94,8 @@ class ShardElectionTest extends TenGroupFixture {
         agent(new MemberName("s2", "a")).configEpoch = 7;
         agent(new MemberName("s1", "a")).killServer();
         advance(3_000);
-        assertThat(electionVerdict("s1")).contains("b knows only epoch 2 of its Redis Cluster, which has reached 7");
+        assertThat(electionVerdict("s1"))
+                .contains("b knows only the configuration epoch 2 of its Redis Cluster, which has reached 7");
 
         agent(new MemberName("s1", "b")).currentEpoch = 7;
         advance(3_000);

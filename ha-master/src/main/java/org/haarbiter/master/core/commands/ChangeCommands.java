@@ -210,7 +210,7 @@ public final class ChangeCommands {
                 : CommandOutcome.accepted(
                         new ChangeEntries.Frozen(command.actor(), command.reason(), timestampMillis, durationMillis),
                         "planned changes are frozen"
-                                + (durationMillis == 0 ? "" : " for " + DurationFormat.format(durationMillis)));
+                                + (durationMillis == 0 ? "" : " for " + DurationFormat.exact(durationMillis)));
     }
 
     static CommandOutcome unfreeze(ClusterState state, AdminCommand.Unfreeze command, long timestampMillis) {

@@ -7,6 +7,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.PolicyPatch;
+import org.haarbiter.common.model.DurationFormat;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.master.core.observed.DefaultPolicies;
@@ -99,7 +100,7 @@ public final class CommandValidator {
                         "paused"
                                 + (command.durationMillis() == 0
                                         ? ""
-                                        : " for " + command.durationMillis() / 1_000 + " s"));
+                                        : " for " + DurationFormat.exact(command.durationMillis())));
     }
 
     static CommandOutcome acknowledge(GroupSnapshot snapshot, Group group, AdminCommand command) {
@@ -147,8 +148,8 @@ public final class CommandValidator {
             }
         }
         return after.equals(before)
-                ? CommandOutcome.rejected(
-                        "group '" + group.name() + "' already has this policy: " + before.describe(group.protocol()))
+                ? CommandOutcome.rejected("group '" + group.name() + "' already has this policy: "
+                        + before.describe(group.protocol()) + "; all other settings have their defaults")
                 : CommandOutcome.accepted(
                         new PolicyEntries.PolicyChanged(
                                 group.name(),

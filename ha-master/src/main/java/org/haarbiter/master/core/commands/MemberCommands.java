@@ -8,6 +8,7 @@ import java.util.TreeSet;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.model.ConfigSnapshot;
 import org.haarbiter.common.model.DataContents;
+import org.haarbiter.common.model.DurationFormat;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ServerState;
@@ -259,7 +260,7 @@ final class MemberCommands {
                         command.reason(),
                         snapshot.timestampMillis(),
                         command.durationMillis()),
-                member + " is in downtime for " + command.durationMillis() / 1_000 + " s"
+                member + " is in downtime for " + DurationFormat.exact(command.durationMillis())
                         + (hasOtherCandidate ? "" : "; meanwhile no member could take over from " + group.primary()));
     }
 

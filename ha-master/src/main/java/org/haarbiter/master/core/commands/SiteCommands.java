@@ -3,6 +3,7 @@ package org.haarbiter.master.core.commands;
 import java.util.Objects;
 import java.util.TreeSet;
 import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.common.model.DurationFormat;
 import org.haarbiter.master.core.rules.CommandOutcome;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Evacuation;
@@ -40,7 +41,7 @@ public final class SiteCommands {
                         "the groups whose primary is in site " + site + " are paused"
                                 + (command.durationMillis() == 0
                                         ? ""
-                                        : " for " + command.durationMillis() / 1_000 + " s"));
+                                        : " for " + DurationFormat.exact(command.durationMillis())));
     }
 
     static CommandOutcome resume(ClusterState state, AdminCommand.Resume command, long timestampMillis) {

@@ -10,6 +10,7 @@ import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.haarbiter.common.model.ClusterNode;
+import org.haarbiter.common.model.DurationFormat;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.ServerState;
@@ -541,8 +542,8 @@ public record GroupSnapshot(
             return member
                     + (caughtUpNanos == Long.MIN_VALUE
                             ? " was never seen caught up with the primary"
-                            : " may be missing the writes of the last " + (writesEndNanos - caughtUpNanos) / 1_000_000
-                                    + " ms")
+                            : " may be missing the writes of the last "
+                                    + DurationFormat.format((writesEndNanos - caughtUpNanos) / 1_000_000))
                     + " (the limit is " + policy.maxLagMillis() + " ms)";
         }
         long missing = newest.countAheadOf(candidate.received());
@@ -806,7 +807,7 @@ public record GroupSnapshot(
         var report = lastReport.report();
         return report.state().name().toLowerCase(java.util.Locale.ROOT)
                 + (report.detail().isEmpty() ? "" : " (" + report.detail() + ")")
-                + ", last seen " + reportAgeMillis(lastReport) + " ms ago"
+                + ", last seen " + DurationFormat.format(reportAgeMillis(lastReport)) + " ago"
                 + (report.writable() ? ", writable" : "")
                 + (report.receiving() ? ", receiving" : "")
                 + ", has "

@@ -240,7 +240,10 @@ public final class AdoptionCheck {
         if (!root.data().isComplete() && !root.report().writable()) {
             return new Block(
                     "not adopted: " + root.report().member() + " was restarted and may have lost acknowledged writes",
-                    RecoveryAdvice.manualAdoption(snapshot, " --accept-data-loss", "To accept data loss"));
+                    RecoveryAdvice.manualAdoption(
+                            snapshot,
+                            " --accept-data-loss",
+                            "As a last resort, to give up the writes that the restart may have lost"));
         }
         for (ReceivedReport lastReport : members) {
             MemberReport report = lastReport.report();

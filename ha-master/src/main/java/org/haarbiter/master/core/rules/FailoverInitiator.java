@@ -1,6 +1,7 @@
 package org.haarbiter.master.core.rules;
 
 import java.util.List;
+import org.haarbiter.common.model.DurationFormat;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.StateCause;
@@ -23,7 +24,7 @@ final class FailoverInitiator {
         String primary = snapshot.adopted().primary();
         ReceivedReport lastReport = snapshot.reportOf(primary);
         if (snapshot.isUnreachable(primary) && !snapshot.activeClusters().contains(primary)) {
-            return "no heartbeat for " + snapshot.nanosSinceHeartbeat(primary) / 1_000_000 + " ms";
+            return "no heartbeat for " + DurationFormat.format(snapshot.nanosSinceHeartbeat(primary) / 1_000_000);
         }
         if (lastReport == null) {
             return null;

@@ -118,10 +118,8 @@ final class FullRestartRecovery {
                                     + " is beyond the lag limit, and "
                                     + ahead.report().member()
                                     + " has a higher replication offset",
-                            Remedy.run(
-                                    "To accept data loss",
-                                    "promote " + group.name() + " "
-                                            + ahead.report().member() + " --accept-data-loss"));
+                            RecoveryAdvice.acceptDataLoss(
+                                    snapshot, ahead.report().member()));
                 }
                 return SelectionEntry.select(
                         snapshot,
@@ -141,9 +139,7 @@ final class FullRestartRecovery {
                 ? new Block(
                         group.primary() + " was restarted and " + describeLoss(lostMillis) + " (the limit is "
                                 + group.policy().maxLagMillis() + " ms)",
-                        Remedy.run(
-                                "To accept data loss",
-                                "promote " + group.name() + " " + group.primary() + " --accept-data-loss"))
+                        RecoveryAdvice.acceptDataLoss(snapshot, group.primary()))
                 : null;
     }
 

@@ -1,6 +1,7 @@
 package org.haarbiter.master.core.rules;
 
 import java.util.List;
+import org.haarbiter.common.model.DurationFormat;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.SwitchoverRequest;
 import org.haarbiter.master.core.observed.GroupSnapshot;
@@ -37,7 +38,7 @@ final class IsolatedPrimaryRule {
         }
         long blockedMillis = primary.blockedNanos(snapshot.nowNanos()) / 1_000_000;
         String cause = "no replica is receiving data from " + group.primary() + ", whose commits have been blocked for "
-                + blockedMillis + " ms";
+                + DurationFormat.format(blockedMillis);
         int timeoutMillis = snapshot.settings().waits().syncReplicaTimeoutMillis();
         if (blockedMillis < timeoutMillis) {
             return new Skip(cause + "; the timeout is " + timeoutMillis + " ms");

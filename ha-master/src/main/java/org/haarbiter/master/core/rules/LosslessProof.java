@@ -36,12 +36,29 @@ final class LosslessProof {
         long complete = countComplete(snapshot, sealed);
         if (complete < group.requiredSeals()) {
             return complete + " of the " + group.requiredSeals()
-                    + " required replicas are sealed with a complete history";
+                    + " required replicas have reported all writes that they acknowledged"
+                    + describeUncounted(snapshot, sealed);
         }
         String ahead = outOfSyncAndAhead(snapshot, sealed);
         return ahead != null
                 ? ahead + " is out of sync, but may have acknowledged writes that no sealed replica has"
                 : UnmanagedAcksRule.proofGap(snapshot);
+    }
+
+    private static String describeUncounted(GroupSnapshot snapshot, List<ReceivedReport> sealed) {
+        List<String> causes = new ArrayList<>();
+        for (Member replica : snapshot.adopted().syncSet()) {
+            ReceivedReport last = snapshot.reportOf(replica.name());
+            if (last == null || !sealed.contains(last)) {
+                causes.add(replica.name()
+                        + (snapshot.isInState(ServerState.RUNNING, replica.name())
+                                ? " has not stopped replicating yet"
+                                : " is unavailable"));
+            } else if (!last.data().isComplete()) {
+                causes.add(replica.name() + " may have lost some");
+            }
+        }
+        return causes.isEmpty() ? "" : " (" + String.join(", ", causes) + ")";
     }
 
     /**

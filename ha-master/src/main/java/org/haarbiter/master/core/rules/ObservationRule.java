@@ -1,5 +1,6 @@
 package org.haarbiter.master.core.rules;
 
+import org.haarbiter.common.model.DurationFormat;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.Nanos;
@@ -70,8 +71,9 @@ public final class ObservationRule {
         }
         // If no agent reports, the agents were probably stopped, or this master is partitioned.
         return replicaReports
-                ? "no heartbeat from " + member + " for " + snapshot.nanosSinceHeartbeat(member) / 1_000_000
-                        + " ms, and no replica receives from it"
+                ? "no heartbeat from " + member + " for "
+                        + DurationFormat.format(snapshot.nanosSinceHeartbeat(member) / 1_000_000)
+                        + ", and no replica receives from it"
                 : null;
     }
 }

@@ -2,6 +2,7 @@ package org.haarbiter.master.core.rules;
 
 import java.util.ArrayList;
 import java.util.List;
+import org.haarbiter.common.model.DurationFormat;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.Nanos;
@@ -25,11 +26,11 @@ final class PrimaryUnreachableRule {
             return checkHostProbes(snapshot);
         }
         MemberReport unconnected = snapshot.unconnected().get(primary);
-        String cause =
-                "no heartbeat from " + primary + " for " + snapshot.nanosSinceHeartbeat(primary) / 1_000_000 + " ms"
-                        + (unconnected == null
-                                ? ""
-                                : " (its agent runs, but cannot query the server: " + unconnected.detail() + ")");
+        String cause = "no heartbeat from " + primary + " for "
+                + DurationFormat.format(snapshot.nanosSinceHeartbeat(primary) / 1_000_000)
+                + (unconnected == null
+                        ? ""
+                        : " (its agent runs, but cannot query the server: " + unconnected.detail() + ")");
         String grantingPeer = snapshot.leaseGrantingPeer();
         if (grantingPeer != null) {
             return new Block(

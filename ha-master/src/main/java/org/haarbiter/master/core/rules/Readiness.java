@@ -2,6 +2,7 @@ package org.haarbiter.master.core.rules;
 
 import java.util.ArrayList;
 import java.util.List;
+import org.haarbiter.common.model.DurationFormat;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerState;
@@ -50,7 +51,7 @@ public record Readiness(List<String> candidates, int spareReplicas, List<Problem
                 .problem(
                         ProblemCode.FAILOVER_COOLDOWN,
                         Severity.WARNING,
-                        "Failover cooldown: " + remaining + " ms remaining after "
+                        "Failover cooldown: " + DurationFormat.format(remaining) + " remaining after "
                                 + (failovers.count() == 1
                                         ? "a failover."
                                         : failovers.count() + " consecutive failovers.")

@@ -2,6 +2,8 @@ package org.haarbiter.master.core.rules;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
+import org.haarbiter.common.model.DurationFormat;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.master.core.observed.EligibilityCheck;
 import org.haarbiter.master.core.observed.GroupSnapshot;
@@ -27,9 +29,7 @@ final class RecoveryAdvice {
         if (member != null && EligibilityCheck.unconfirmedAddress(snapshot, member) != null) {
             return Remedy.confirmAddress(snapshot, member);
         }
-        Remedy promote = member == null
-                ? Remedy.NONE
-                : Remedy.run("To accept data loss", "promote " + group.name() + " " + member + " --accept-data-loss");
+        Remedy promote = member == null ? Remedy.NONE : acceptDataLoss(snapshot, member);
         String lastWriter = group.history().writerHistory().lastWritable();
         boolean mayReturn = group.members().containsKey(lastWriter)
                 && !group.isOutOfService(lastWriter)
@@ -38,7 +38,43 @@ final class RecoveryAdvice {
             Remedy confirm = Remedy.confirmAddress(snapshot, lastWriter);
             return new Remedy(promote.appendTo(confirm.text()), confirm.command());
         }
-        return mayReturn ? promote.precededBy("Bring " + lastWriter + " back.") : promote;
+        return mayReturn && !snapshot.isInState(ServerState.STARTING, lastWriter)
+                ? promote.precededBy("Bring " + lastWriter + " back.")
+                : promote;
+    }
+
+    /** The remedy that promotes this running member without a proof, and says what that would lose. */
+    static Remedy acceptDataLoss(GroupSnapshot snapshot, String member) {
+        Group group = snapshot.adopted();
+        ReceivedReport candidate = Objects.requireNonNull(snapshot.reportOf(member));
+        List<String> losses = new ArrayList<>();
+        List<String> absent = new ArrayList<>();
+        ReceivedReport ahead = null;
+        for (String other : group.establishedMembers()) {
+            ReceivedReport last = snapshot.reportOf(other);
+            if (!snapshot.isInState(ServerState.RUNNING, other)) {
+                absent.add(other);
+            }
+            if (last != null && isAhead(last, ahead == null ? candidate : ahead)) {
+                ahead = last;
+            }
+        }
+        if (ahead != null) {
+            losses.add(
+                    "the writes " + ahead.received().minus(candidate.received()).abbreviated() + " that "
+                            + ahead.report().member() + " has reported");
+        }
+        long lostMillis = candidate.report().data().lostMillis();
+        if (!candidate.data().isComplete() && lostMillis > 0) {
+            losses.add("the last " + DurationFormat.format(lostMillis) + " of writes before the restart of " + member);
+        }
+        if (!absent.isEmpty()) {
+            losses.add("any write that only " + String.join(" or ", absent) + " has");
+        }
+        return Remedy.run(
+                "As a last resort, to give up "
+                        + (losses.isEmpty() ? "any write that " + member + " lacks" : String.join(", and ", losses)),
+                "promote " + group.name() + " " + member + " --accept-data-loss");
     }
 
     /**

@@ -133,8 +133,8 @@ record RedisClusterSnapshot(GroupSnapshot own, int primaries, List<GroupSnapshot
             newest = Math.max(newest, newestEpoch(other));
         }
         return status.currentEpoch() < newest
-                ? candidate + " knows only epoch " + status.currentEpoch() + " of its Redis Cluster, which has reached "
-                        + newest
+                ? candidate + " knows only the configuration epoch " + status.currentEpoch()
+                        + " of its Redis Cluster, which has reached " + newest
                 : epochCollision();
     }
 

@@ -98,9 +98,8 @@ final class SelectionByAcks {
             return null;
         }
         String outside = selection.group().primaryTerm().unmanagedAcks();
-        String explanation =
-                "all servers of the group are back, and it is the most advanced: writes lost in the restarts"
-                        + (outside.isEmpty() ? " exist on no server" : " can exist only on " + outside);
+        String explanation = "all servers of the group are back, and it has every write that survived on any of them"
+                + (outside.isEmpty() ? "" : "; other writes can exist only on " + outside);
         return selection.select(
                 CandidateRanking.best(selection.snapshot(), newest),
                 ProofBuilder.unbounded(selection.snapshot(), Proof.Basis.ALL_MEMBERS, explanation));

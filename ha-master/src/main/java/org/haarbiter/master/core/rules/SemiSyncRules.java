@@ -1,6 +1,7 @@
 package org.haarbiter.master.core.rules;
 
 import java.util.Locale;
+import org.haarbiter.common.model.DurationFormat;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.master.core.observed.CommitBarrier;
@@ -43,8 +44,8 @@ final class SemiSyncRules {
         }
         String evidence = tooFew
                 ? report.syncReplicas() + " sync replica(s) attached, " + required + " required, for "
-                        + shortfallNanos / 1_000_000 + " ms"
-                : "a commit has waited " + report.waitingMillis() + " ms for an acknowledgement";
+                        + DurationFormat.format(shortfallNanos / 1_000_000)
+                : "a commit has waited " + DurationFormat.format(report.waitingMillis()) + " for an acknowledgement";
         String lostSite = lostSite(snapshot, primary, timeoutNanos);
         if (lostSite != null) {
             return degrade(snapshot, "site " + lostSite + " is lost, and no other replica is left; " + evidence);

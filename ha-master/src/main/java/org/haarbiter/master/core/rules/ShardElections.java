@@ -77,7 +77,7 @@ public final class ShardElections {
     /** The remedy for a shard that Redis Cluster cannot fail over. */
     public static Remedy takeover(GroupSnapshot snapshot) {
         return Remedy.run(
-                "If Redis Cluster has lost the majority of its primaries, first make sure that they are stopped. Then, to take over without a vote",
+                "If Redis Cluster has lost the majority of its primaries, first make sure that they are stopped. Then, as a last resort, to take over without a vote and give up the writes that only the primary has",
                 "failover " + snapshot.name() + " --accept-data-loss");
     }
 

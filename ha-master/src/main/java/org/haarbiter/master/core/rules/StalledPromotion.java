@@ -1,6 +1,7 @@
 package org.haarbiter.master.core.rules;
 
 import java.util.List;
+import org.haarbiter.common.model.DurationFormat;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.Nanos;
@@ -44,8 +45,9 @@ final class StalledPromotion {
         String problems = blockers.isEmpty()
                 ? candidate.report().describeProblems()
                 : blockers.get(0).text();
-        String reason =
-                problems.isEmpty() ? "it has applied nothing for " + stalledNanos / 1_000_000 + " ms" : problems;
+        String reason = problems.isEmpty()
+                ? "it has applied nothing for " + DurationFormat.format(stalledNanos / 1_000_000)
+                : problems;
         String alternative = CandidateFilter.readyAlternative(snapshot, candidate);
         return alternative == null
                 ? new Block(message + ": " + reason, RecoveryAdvice.manualRecovery(snapshot))

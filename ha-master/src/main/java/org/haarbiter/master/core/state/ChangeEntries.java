@@ -4,6 +4,7 @@ import static org.haarbiter.master.core.state.Entries.details;
 import static org.haarbiter.master.core.state.Entries.event;
 
 import java.util.TreeMap;
+import org.haarbiter.common.model.DurationFormat;
 
 /** The log entries of the change history and the change freeze. */
 public final class ChangeEntries {
@@ -117,7 +118,8 @@ public final class ChangeEntries {
         public ClusterState applyTo(ClusterState state, long index) {
             Pause freeze = new Pause(
                     actor, reason, timestampMillis, durationMillis == 0 ? 0 : timestampMillis + durationMillis);
-            String text = reason + (durationMillis == 0 ? "" : " (for at most " + durationMillis / 1_000 + " s)");
+            String text =
+                    reason + (durationMillis == 0 ? "" : " (for at most " + DurationFormat.exact(durationMillis) + ")");
             return state.withChanges(state.changes().withFreeze(freeze))
                     .withEvent(event(index, this, 0, "changes-frozen", actor, text, new TreeMap<>()));
         }

@@ -32,7 +32,8 @@ public final class FleetEntries {
         public ClusterState applyTo(ClusterState state, long index) {
             Pause pause = new Pause(
                     actor, reason, timestampMillis, durationMillis == 0 ? 0 : timestampMillis + durationMillis);
-            String text = reason + (durationMillis == 0 ? "" : " (for at most " + durationMillis / 1_000 + " s)");
+            String text =
+                    reason + (durationMillis == 0 ? "" : " (for at most " + DurationFormat.exact(durationMillis) + ")");
             return applyPause(state, this, index, pause, "paused", actor, text);
         }
     }
@@ -62,7 +63,8 @@ public final class FleetEntries {
                 return null;
             }
             Pause downtime = new Pause(actor, reason, timestampMillis, timestampMillis + durationMillis);
-            String message = member + " is in downtime for at most " + durationMillis / 1_000 + " s: " + reason;
+            String message =
+                    member + " is in downtime for at most " + DurationFormat.exact(durationMillis) + ": " + reason;
             return GroupChange.of(current.withDowntime(member, downtime), message, "member", member)
                     .by(actor);
         }
@@ -97,7 +99,7 @@ public final class FleetEntries {
             Pause pause = new Pause(
                     actor, reason, timestampMillis, durationMillis == 0 ? 0 : timestampMillis + durationMillis);
             String text = "site " + site + ": " + reason
-                    + (durationMillis == 0 ? "" : " (for at most " + durationMillis / 1_000 + " s)");
+                    + (durationMillis == 0 ? "" : " (for at most " + DurationFormat.exact(durationMillis) + ")");
             return state.withSite(
                     site,
                     new SiteState(pause, state.site(site).evacuation()),

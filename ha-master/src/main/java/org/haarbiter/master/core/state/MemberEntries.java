@@ -394,6 +394,7 @@ public final class MemberEntries {
             boolean rejoins = known && current.member(member.name()).addition() == null;
             String message = member.name()
                     + (rejoins ? " has rejoined as a replica" : " is a new replica")
+                    + (rejoins && current.member(member.name()).donor() != null ? " after a rebuild" : "")
                     + (removedTransactions.isEmpty() ? "" : "; " + removedTransactions);
             return GroupChange.of(next, message, "member", member.name(), "evidence", evidence)
                     .withKind(rejoins ? "member-rejoined" : "member-joined");

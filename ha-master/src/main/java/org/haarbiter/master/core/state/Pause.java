@@ -1,5 +1,6 @@
 package org.haarbiter.master.core.state;
 
+import org.haarbiter.common.model.DurationFormat;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -32,6 +33,6 @@ public record Pause(String actor, String reason, long timestampMillis, long unti
         return pause == null || !pause.hasExpired(nowMillis)
                 ? null
                 : "the pause set by " + pause.actor() + " expired after "
-                        + (pause.untilMillis - pause.timestampMillis) / 1_000 + " s: " + pause.reason();
+                        + DurationFormat.exact(pause.untilMillis - pause.timestampMillis) + ": " + pause.reason();
     }
 }

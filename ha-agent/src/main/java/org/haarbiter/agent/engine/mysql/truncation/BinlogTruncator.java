@@ -129,6 +129,13 @@ public final class BinlogTruncator implements LogTruncator {
     @Override
     public void disarm(boolean inSync) throws EngineException {
         try {
+            // The hook renames the link before each start, and a start replaces the file that it links to.
+            if (Files.exists(armedLink, LinkOption.NOFOLLOW_LINKS)
+                    && Files.getAttribute(armedLink, "unix:nlink", LinkOption.NOFOLLOW_LINKS)
+                            .equals(1)) {
+                LOG.warn(
+                        "the server has started without 'ha-agent before-start', so after a crash it may need a rebuild");
+            }
             DurableFiles.delete(armedLink);
             DurableFiles.delete(startRequest);
             synchronized (this) {
