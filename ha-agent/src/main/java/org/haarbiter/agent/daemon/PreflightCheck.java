@@ -84,7 +84,7 @@ final class PreflightCheck {
                 .map(Problem::severity)
                 .max(Comparator.naturalOrder())
                 .orElse(Severity.INFO)) {
-            case INFO -> 0;
+            case ACKNOWLEDGED, INFO -> 0;
             case WARNING -> EXIT_WARNING;
             case CRITICAL -> EXIT_CRITICAL;
         };

@@ -28,7 +28,7 @@ import picocli.CommandLine.Parameters;
             "Lists all problems, with an exit code for monitoring. Covers the arbiter cluster and its"
                     + " groups, and shows the replicas that are eligible for promotion. To check a host before its"
                     + " agent starts, run ha-agent check there.",
-            "Exits with 0 if there are no problems or only info, 8 if the worst is a warning, and 9 if"
+            "Exits with 0 if there are no problems or only info and acknowledged ones, 8 if the worst is a warning, and 9 if"
                     + " one is critical."
         })
 final class CheckCommand extends ArbiterCommand {
@@ -119,9 +119,13 @@ final class CheckCommand extends ArbiterCommand {
                                 .count()
                         + " " + severity.label())
                 .collect(Collectors.joining(", "));
+        long acknowledged = problems.stream()
+                .filter(problem -> problem.severity() == Severity.ACKNOWLEDGED)
+                .count();
         out().println(
                         problems.isEmpty()
                                 ? "No problems."
-                                : counts + ". Run 'hactl explain CODE' for causes and fixes.");
+                                : counts + (acknowledged == 0 ? "" : ", " + acknowledged + " acknowledged")
+                                        + ". Run 'hactl explain CODE' for causes and fixes.");
     }
 }

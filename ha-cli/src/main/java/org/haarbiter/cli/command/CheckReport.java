@@ -67,7 +67,7 @@ record CheckReport(@Nullable Severity severity, List<Problem> problems, List<Gro
             return ExitCode.OK;
         }
         return switch (severity) {
-            case INFO -> ExitCode.OK;
+            case ACKNOWLEDGED, INFO -> ExitCode.OK;
             case WARNING -> ExitCode.WARNING;
             case CRITICAL -> ExitCode.CRITICAL;
         };

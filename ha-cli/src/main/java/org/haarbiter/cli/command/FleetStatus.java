@@ -103,7 +103,7 @@ final class FleetStatus {
                                     .count())));
         });
         problems.addAll(0, findDuplicateAdoptions());
-        hactl.problemPrinter().print(problems, StatusCommand.MAX_PROBLEMS);
+        hactl.problemPrinter().printSummary(problems, StatusCommand.MAX_PROBLEMS);
         out.print(hactl.printer()
                 .table(List.of("CLUSTER", "LEADER", "MASTERS", "GROUPS", "OK"), List.copyOf(rows.values())));
         out.println();

@@ -18,8 +18,8 @@ import picocli.CommandLine.Command;
 
 @Command(
         name = "status",
-        description = "Shows the problems, the masters and the groups. Lists the " + StatusCommand.MAX_PROBLEMS
-                + " worst problems; hactl check lists all. With more than " + StatusCommand.MAX_LISTED_GROUPS
+        description = "Shows the problems, the masters and the groups. Lists the worst problems first, and a"
+                + " repeated one only once; hactl check lists all. With more than " + StatusCommand.MAX_LISTED_GROUPS
                 + " groups, healthy ones are only counted; hactl group list shows all.")
 final class StatusCommand extends ArbiterCommand {
     /**
@@ -28,7 +28,7 @@ final class StatusCommand extends ArbiterCommand {
      */
     static final int MAX_LISTED_GROUPS = 50;
 
-    /** The maximum number of problems printed in full. The others are counted by code. */
+    /** The number of problems that are printed in full, unless more are urgent. The others are counted by code. */
     static final int MAX_PROBLEMS = 10;
 
     @Override
@@ -67,7 +67,7 @@ final class StatusCommand extends ArbiterCommand {
     static void print(Hactl hactl, StatusView status) {
         PrintWriter out = hactl.context().out();
         TablePrinter printer = hactl.printer();
-        hactl.problemPrinter().print(problems(status), MAX_PROBLEMS);
+        hactl.problemPrinter().printSummary(problems(status), MAX_PROBLEMS);
         out.println("Arbiter " + status.cluster() + ": "
                 + (status.leader().isEmpty() ? "no leader" : "leader " + status.leader()) + ", term " + status.term()
                 + ", log index " + status.appliedIndex() + " (reported by " + status.respondingMaster() + ")");

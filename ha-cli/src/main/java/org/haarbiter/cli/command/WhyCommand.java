@@ -15,12 +15,14 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "why",
         description = "Explains why a group is or is not failing over. Shows the group's problems, its guarantees,"
-                + " and the result of each failover rule.")
+                + " and the failover rule that fires or blocks.")
 final class WhyCommand extends ArbiterCommand {
     @Parameters(paramLabel = "GROUP", description = "The group's name.")
     private String group = "";
 
-    @Option(names = "--rules", description = "Also show the description of each rule.")
+    @Option(
+            names = "--rules",
+            description = "Show the result and the description of every rule, including the skipped ones.")
     private boolean rules;
 
     @Override
@@ -60,15 +62,22 @@ final class WhyCommand extends ArbiterCommand {
             view.stats().forEach(message -> out().println("  - " + message));
         }
         out().println();
+        if (rules) {
+            printRules(view);
+        } else {
+            out().println("Run 'hactl why " + view.group() + " --rules' for the result of every rule.");
+        }
+    }
+
+    private void printRules(WhyView view) {
+        TablePrinter printer = hactl().printer();
         out().println(printer.bold("RULES")
                 + ", in evaluation order; evaluation stops at the first rule that fires or blocks");
         int width = view.rules().stream().mapToInt(r -> r.rule().length()).max().orElse(0);
         for (WhyView.RuleView rule : view.rules()) {
             out().println("  " + padRight(rule.rule(), width) + "  " + printer.state(padRight(rule.outcome(), 9)) + "  "
                     + rule.message());
-            if (rules) {
-                out().println("  " + padRight("", width) + "  " + rule.description());
-            }
+            out().println("  " + padRight("", width) + "  " + rule.description());
         }
     }
 }

@@ -64,7 +64,7 @@ public record InspectionReport(
                 .map(Problem::severity)
                 .max(Comparator.naturalOrder())
                 .orElse(Severity.INFO)) {
-            case INFO -> ExitCode.OK;
+            case ACKNOWLEDGED, INFO -> ExitCode.OK;
             case WARNING -> ExitCode.WARNING;
             case CRITICAL -> ExitCode.CRITICAL;
         };

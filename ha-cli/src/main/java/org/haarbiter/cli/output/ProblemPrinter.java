@@ -1,14 +1,20 @@
 package org.haarbiter.cli.output;
 
 import java.io.PrintWriter;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
-import java.util.TreeMap;
+import java.util.function.Function;
 import java.util.stream.Collectors;
 import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.Severity;
 
 /** Prints problems in the same form for every command: worst first, each with its remedy on a second line. */
 public final class ProblemPrinter {
+    private static final int MAX_SUBJECTS = 5;
+    private static final int MAX_MESSAGES_PER_CODE = 2;
+
     private final PrintWriter out;
     private final TablePrinter printer;
 
@@ -37,37 +43,87 @@ public final class ProblemPrinter {
 
     /** Prints all problems under a heading, followed by an empty line. Prints nothing if there are none. */
     public void print(List<Problem> problems) {
-        print(problems, problems.size());
+        if (!problems.isEmpty()) {
+            out.println(printer.bold("PROBLEMS"));
+            problems.stream().sorted(Problem.WORST_FIRST).forEach(problem -> printFolded(List.of(problem)));
+            out.println();
+        }
     }
 
-    /** Prints the worst {@code limit} problems, and counts the others by code. */
-    public void print(List<Problem> problems, int limit) {
+    /**
+     * Like {@link #print}, but a repeated problem takes one entry, and acknowledged warnings are only counted. So are the entries beyond
+     * the limit, unless they are critical or failures.
+     */
+    public void printSummary(List<Problem> problems, int limit) {
         if (problems.isEmpty()) {
             return;
         }
-        List<Problem> sorted = problems.stream().sorted(Problem.WORST_FIRST).toList();
         out.println(printer.bold("PROBLEMS"));
-        sorted.stream().limit(limit).forEach(this::printOne);
-        if (sorted.size() > limit) {
-            Map<String, Long> counts = sorted.stream()
-                    .skip(limit)
-                    .collect(Collectors.groupingBy(
-                            problem -> problem.code().name(), TreeMap::new, Collectors.counting()));
-            out.println("  ... and " + (sorted.size() - limit) + " more: "
-                    + counts.entrySet().stream()
-                            .map(count -> count.getValue() + " " + count.getKey())
-                            .collect(Collectors.joining(", "))
-                    + ". Run 'hactl check' to list all.");
+        List<Problem> omitted = new ArrayList<>();
+        List<Problem> acknowledged = new ArrayList<>();
+        int printed = 0;
+        for (List<Problem> entry : fold(problems)) {
+            Problem first = entry.get(0);
+            boolean urgent = first.severity() == Severity.CRITICAL
+                    || (first.severity() == Severity.WARNING && first.code().isFailure());
+            if (first.severity() == Severity.ACKNOWLEDGED) {
+                acknowledged.addAll(entry);
+            } else if (urgent || printed < limit) {
+                printFolded(entry);
+                printed++;
+            } else {
+                omitted.addAll(entry);
+            }
         }
+        printCounts("... and " + omitted.size() + " more", omitted);
+        printCounts(acknowledged.size() + " acknowledged", acknowledged);
         out.println();
     }
 
-    private void printOne(Problem problem) {
-        out.println("  " + printer.state(problem.severity().label()) + " "
-                + printer.bold(problem.code().name())
-                + (problem.subject().isEmpty() ? "" : " " + problem.subject()) + ": " + oneLine(problem.message()));
-        if (!problem.remedy().isEmpty()) {
-            out.println("      " + oneLine(problem.remedy()));
+    /** Groups the problems by severity and code, worst first. A few different messages stay apart. */
+    private static List<List<Problem>> fold(List<Problem> problems) {
+        List<List<Problem>> entries = new ArrayList<>();
+        List<Problem> sorted = problems.stream().sorted(Problem.WORST_FIRST).toList();
+        for (List<Problem> kind : groupBy(sorted, problem -> problem.severity() + " " + problem.code())) {
+            Collection<List<Problem>> byMessage = groupBy(kind, Problem::message);
+            entries.addAll(byMessage.size() <= MAX_MESSAGES_PER_CODE ? byMessage : List.of(kind));
+        }
+        return entries;
+    }
+
+    private static Collection<List<Problem>> groupBy(List<Problem> problems, Function<Problem, String> key) {
+        return problems.stream()
+                .collect(Collectors.groupingBy(key, LinkedHashMap::new, Collectors.toList()))
+                .values();
+    }
+
+    private void printCounts(String heading, List<Problem> problems) {
+        if (!problems.isEmpty()) {
+            out.println("  " + heading + ": "
+                    + groupBy(problems, problem -> problem.code().name()).stream()
+                            .map(same -> same.size() + " " + same.get(0).code())
+                            .collect(Collectors.joining(", "))
+                    + ". Run 'hactl check' to list all.");
+        }
+    }
+
+    /** Prints problems of one severity and code. If their texts differ, the first is the example. */
+    private void printFolded(List<Problem> entry) {
+        Problem first = entry.get(0);
+        List<String> subjects = entry.stream()
+                .map(Problem::subject)
+                .filter(subject -> !subject.isEmpty())
+                .distinct()
+                .toList();
+        String names = subjects.stream().limit(MAX_SUBJECTS).collect(Collectors.joining(", "))
+                + (subjects.size() > MAX_SUBJECTS ? " and " + (subjects.size() - MAX_SUBJECTS) + " more" : "");
+        boolean same = entry.stream().allMatch(problem -> problem.text().equals(first.text()));
+        out.println("  " + printer.state(first.severity().label()) + " "
+                + printer.bold(first.code().name()) + (names.isEmpty() ? "" : " " + names)
+                + (same ? "" : " (the first of " + entry.size() + "; 'hactl check' lists all)") + ": "
+                + oneLine(first.message()));
+        if (!first.remedy().isEmpty()) {
+            out.println("      " + oneLine(first.remedy()));
         }
     }
 

@@ -5,12 +5,15 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 import org.haarbiter.cli.ExitCode;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.Severity;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -150,18 +153,82 @@ class CheckCommandTest {
     }
 
     @Test
-    void statusShowsWorstProblemsAndCheckShowsAll() {
-        for (int i = 0; i < StatusCommand.MAX_PROBLEMS; i++) {
+    void statusFoldsRepeatedProblemsAndShowsFailuresFirst() {
+        for (int i = 0; i < 10; i++) {
             arbiter.addGroup("g" + i, 10 + i);
-            arbiter.server("g" + i + "/db-2").problems = List.of(WARNING);
+            arbiter.server("g" + i + "/db-2").problems =
+                    List.of(WARNING, Problem.warning(ProblemCode.SECURE_FILE_PRIV_UNSET, "Path " + i + ".", ""));
         }
-        arbiter.server("carts/db-2").problems = List.of(INFO);
-        arbiter.server("orders/db-1").problems = List.of(CRITICAL);
+        arbiter.converge();
+        arbiter.server("orders/db-3").state = ServerState.UNKNOWN;
+        arbiter.server("carts/db-1").problems = List.of(CRITICAL);
 
         assertThat(hactl("status").out())
-                .startsWith("PROBLEMS\n  critical DISK_FULL orders/db-1: ")
-                .contains("g8/db-2", "  ... and 2 more: 1 SCHEMA_DRIFT, 1 UNSAFE_SERVER_SETTING.")
-                .doesNotContain("g9/db-2");
-        assertThat(hactl("check").out()).contains("g9/db-2", "carts/db-2");
+                .startsWith("PROBLEMS\n  critical DISK_FULL carts/db-1: ")
+                .containsSubsequence(
+                        "warning SERVER_STATE_UNKNOWN orders/db-3: ",
+                        "warning UNSAFE_SERVER_SETTING g0/db-2, g1/db-2, g2/db-2, g3/db-2, g4/db-2 and 5 more: A warning",
+                        "g4/db-2 and 5 more (the first of 10; 'hactl check' lists all): Path 0.")
+                .containsOnlyOnce("UNSAFE_SERVER_SETTING");
+        assertThat(hactl("check").out()).contains("g9/db-2", "Path 9.");
+    }
+
+    @Test
+    void statusOmitsNoCriticalProblemAndNoFailure() {
+        List<Problem> problems = new ArrayList<>(List.of(WARNING, INFO, CRITICAL.withSeverity(Severity.WARNING)));
+        Stream.of(ProblemCode.values())
+                .filter(code -> code.name().startsWith("ES_"))
+                .forEach(code -> problems.add(Problem.critical(code, "Bad.", "")));
+        assertThat(problems).hasSizeGreaterThan(StatusCommand.MAX_PROBLEMS + 3);
+        arbiter.server("orders/db-2").problems = problems;
+
+        assertThat(hactl("status").out())
+                .contains("critical ES_INDEX_BLOCKED", "warning DISK_FULL")
+                .contains("  ... and 2 more: 1 UNSAFE_SERVER_SETTING, 1 SCHEMA_DRIFT.");
+    }
+
+    @Test
+    void acknowledgedWarningIsOnlyCountedUntilItIsClearedOrCritical() {
+        arbiter.server("orders/db-2").problems = List.of(WARNING);
+        arbiter.server("carts/db-2").problems = List.of(WARNING);
+
+        assertThat(ack("orders").out())
+                .isEqualTo("the warning UNSAFE_SERVER_SETTING is acknowledged for group 'orders'\n");
+        assertThat(hactl("status").out())
+                .contains("warning UNSAFE_SERVER_SETTING carts/db-2: ", "  1 acknowledged: 1 UNSAFE_SERVER_SETTING.")
+                .containsPattern("orders +mysql +ok")
+                .doesNotContain("orders/db-2");
+        HactlResult check = hactl("check", "orders");
+        assertThat(check.code()).isZero();
+        assertThat(check.out())
+                .contains("acknowledged UNSAFE_SERVER_SETTING orders/db-2", "Acknowledged by alice@desk: known.")
+                .contains("hactl ack orders --warning UNSAFE_SERVER_SETTING --clear", "0 info, 1 acknowledged.");
+
+        arbiter.server("orders/db-2").problems = List.of(WARNING.withSeverity(Severity.CRITICAL));
+        assertThat(hactl("check", "orders").code()).isEqualTo(ExitCode.CRITICAL);
+        arbiter.server("orders/db-2").problems = List.of(WARNING);
+        assertThat(ack("orders", "--clear").code()).isZero();
+        assertThat(hactl("check", "orders").code()).isEqualTo(ExitCode.WARNING);
+
+        assertThat(ack("--fleet").code()).isZero();
+        assertThat(hactl("check").code()).isZero();
+        assertThat(ack("orders", "--clear").err()).contains("is not acknowledged for group 'orders'");
+    }
+
+    @Test
+    void acknowledgementRejectsBadInput() {
+        assertThat(ack().code()).isEqualTo(ExitCode.USAGE);
+        assertThat(ack("orders", "--fleet").code()).isEqualTo(ExitCode.USAGE);
+        assertThat(ack("missing").err()).contains("no group 'missing'");
+        assertThat(hactl("ack", "orders", "--clear", "--reason=x").err()).contains("need --warning");
+        assertThat(hactl("ack", "orders", "--warning=NOPE", "--reason=x").err()).contains("no problem code 'NOPE'");
+        assertThat(hactl("ack", "orders", "--warning=SERVER_DOWN", "--reason=x").err())
+                .contains("is a failure");
+    }
+
+    private HactlResult ack(String... scope) {
+        return hactl(
+                Stream.concat(Stream.of("ack", "--warning=UNSAFE_SERVER_SETTING", "--reason=known"), Stream.of(scope))
+                        .toArray(String[]::new));
     }
 }

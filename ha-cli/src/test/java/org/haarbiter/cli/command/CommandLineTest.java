@@ -83,7 +83,7 @@ class CommandLineTest {
             why a b => unexpected argument 'b' (usage: hactl why GROUP [OPTIONS])
             status @/ => unexpected argument '@/' (usage: hactl status [OPTIONS])
             group show => missing GROUP (usage: hactl group show GROUP [OPTIONS])
-            ack orders => missing --reason TEXT (usage: hactl ack GROUP --reason TEXT [OPTIONS])
+            ack orders => missing --reason TEXT (usage: hactl ack [GROUP] --reason TEXT [OPTIONS])
             resume --reason=x => missing GROUP or --site SITE or --fleet (usage: hactl resume (GROUP | --site
             resume orders --fleet --reason=x => give only one of GROUP, --site SITE, --fleet (usage:
             switchover --reason=x => missing GROUP or --plan FILE (usage:

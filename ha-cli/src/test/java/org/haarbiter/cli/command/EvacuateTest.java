@@ -62,7 +62,7 @@ class EvacuateTest {
                 .containsPattern(
                         "SITE_EVACUATED north: .*alice@desk: work on the power. 1 group.* have left, 1 is still")
                 .contains("hactl failback north --reason");
-        assertThat(hactl("why", "items").out())
+        assertThat(hactl("why", "items", "--rules").out())
                 .containsPattern(
                         "EVACUATE +skipped +site north is evacuated \\(alice@desk: work on the power\\); but it has"
                                 + " no member outside north");
@@ -109,7 +109,7 @@ class EvacuateTest {
                 .isEqualTo("the groups whose primary is in site north are paused for 2 h\n");
         assertThat(hactl("status").out())
                 .containsPattern("FAILOVER_PAUSED north: .*alice@desk until [0-9T:Z-]+: work on the power")
-                .containsPattern("FAILOVER_PAUSED orders: .*\\n.*hactl resume --site north --reason")
+                .containsPattern("FAILOVER_PAUSED items, orders: .*\\n.*hactl resume --site north --reason")
                 .containsPattern("orders +mysql +paused");
         assertThat(hactl("resume", "--fleet", REASON).err()).contains("the fleet is not paused");
         assertThat(hactl("resume", "--site", "north", REASON).code()).isZero();

@@ -307,6 +307,9 @@ class HactlTest {
                 .contains("Automatic failover to db-2 or db-3. Every commit waits for 1 of 2 replicas")
                 .containsPattern("PRIMARY_DEAD +skipped")
                 .contains("When the primary's process exits, a replica is promoted.");
+        assertThat(hactl("why", "orders").out())
+                .contains("hactl why orders --rules")
+                .doesNotContain("skipped", "SHARD");
     }
 
     /** Each guarantee of a group as {@code FAILURE: SURVIVED}, followed by {@code !} for a warning. */

@@ -111,6 +111,16 @@ public sealed interface AdminCommand {
     record Ack(String group, String actor, String reason) implements AdminCommand {}
 
     /**
+     * Acknowledges a standing warning, which then has the severity {@code acknowledged}. A critical problem keeps its severity.
+     *
+     * @param group null for every group and the masters
+     * @param code the problem code
+     * @param clear withdraw the acknowledgement instead
+     */
+    record AckWarning(@Nullable String group, String code, boolean clear, String actor, String reason)
+            implements AdminCommand {}
+
+    /**
      * Reverses a change of policy, DNS records, endpoints or traffic classes, or a switchover. Requires the role that
      * the change required. Rejected if the change has been superseded.
      *

@@ -20,9 +20,10 @@ import java.util.Objects;
 public record Problem(
         ProblemCode code, Severity severity, String subject, String message, String remedy, String command) {
 
-    /** Orders problems by descending severity. A stable sort keeps the reported order within one severity. */
-    public static final Comparator<Problem> WORST_FIRST =
-            Comparator.comparing(Problem::severity).reversed();
+    /** Orders problems by descending severity, and {@linkplain ProblemCode#isFailure failures} first within each. */
+    public static final Comparator<Problem> WORST_FIRST = Comparator.comparing(Problem::severity)
+            .thenComparing(problem -> problem.code().isFailure())
+            .reversed();
 
     /** Rejects null components with a {@link NullPointerException}. */
     public Problem {

@@ -222,5 +222,40 @@ public enum ProblemCode {
     GROUP_ADOPTED_TWICE,
     CHECK_INCOMPLETE,
     SERVER_NOT_INSPECTED,
-    TOPOLOGY_UNSUPPORTED,
+    TOPOLOGY_UNSUPPORTED;
+
+    /**
+     * True if the code means that a process or its replication has stopped working, as opposed to a condition that can stand for months.
+     * A failure comes first among the problems of its severity. It cannot be acknowledged, which would hide the next one.
+     */
+    public boolean isFailure() {
+        return switch (this) {
+            case AGENT_UNREACHABLE,
+                    AGENT_NOT_CONNECTED,
+                    MASTER_UNREACHABLE,
+                    ENDPOINT_UNHEALTHY,
+                    NO_ELECTED_NODE,
+                    CLUSTER_NODE_UNHEALTHY,
+                    SERVER_DOWN,
+                    SERVER_HUNG,
+                    SERVER_STARTING,
+                    SERVER_REJECTS_CLIENTS,
+                    SERVER_STATE_UNKNOWN,
+                    DISK_FULL,
+                    REPLICATION_ERROR,
+                    APPLIER_ERROR,
+                    REPLICATION_RECEIVER_STOPPED,
+                    REPLICATION_APPLIER_STOPPED,
+                    REPLICATION_GAP,
+                    WRONG_REPLICATION_SOURCE,
+                    TRANSACTIONS_PURGED,
+                    ERRANT_TRANSACTIONS,
+                    MEMBER_REJOINING,
+                    REBUILD_REQUIRED,
+                    REBUILD_INCOMPLETE,
+                    REBUILD_FAILED,
+                    SWITCH_IN_PROGRESS -> true;
+            default -> false;
+        };
+    }
 }

@@ -5,6 +5,9 @@ import java.util.Locale;
 
 /** How much a {@link Problem} matters. The constants are declared in ascending order. */
 public enum Severity {
+    /** A warning that an operator has accepted with {@code hactl ack}. Only masters assign it. */
+    ACKNOWLEDGED,
+
     /** Affects only applications that use a feature which the arbiter cannot observe. The group still counts as healthy. */
     INFO,
     /** The group is degraded or at risk. It accepts writes, and a failover is still possible. */

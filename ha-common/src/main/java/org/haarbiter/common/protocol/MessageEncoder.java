@@ -415,7 +415,7 @@ public final class MessageEncoder {
 
     private static SeverityMessage encode(Severity severity) {
         return switch (severity) {
-            case INFO -> SeverityMessage.SEVERITY_INFO;
+            case ACKNOWLEDGED, INFO -> SeverityMessage.SEVERITY_INFO;
             case WARNING -> SeverityMessage.SEVERITY_WARNING;
             case CRITICAL -> SeverityMessage.SEVERITY_CRITICAL;
         };

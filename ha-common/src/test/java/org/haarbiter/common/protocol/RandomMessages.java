@@ -169,8 +169,13 @@ public final class RandomMessages {
 
     private List<Problem> problems() {
         return messages().stream()
-                .map(message ->
-                        new Problem(pick(ProblemCode.values()), pick(Severity.values()), "", message, text(200), ""))
+                .map(message -> new Problem(
+                        pick(ProblemCode.values()),
+                        pick(new Severity[] {Severity.INFO, Severity.WARNING, Severity.CRITICAL}),
+                        "",
+                        message,
+                        text(200),
+                        ""))
                 .toList();
     }
 

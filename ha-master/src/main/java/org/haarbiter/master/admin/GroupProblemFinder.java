@@ -102,10 +102,12 @@ final class GroupProblemFinder {
             problems.replaceAll(problem ->
                     problem.code() == ProblemCode.MASTER_LINK_DOWN ? problem.withSeverity(Severity.INFO) : problem);
         }
+        problems.replaceAll(problem -> Views.applyAcknowledgement(snapshot.state(), name, problem));
         // The state is decided before the remaining problems are added: they concern the next failover of a group that
         // is healthy.
         GroupState state = computeState(problems.stream()
-                .anyMatch(problem -> problem.severity() != Severity.INFO && !ADVICE.contains(problem.code())));
+                .anyMatch(problem ->
+                        problem.severity().compareTo(Severity.INFO) > 0 && !ADVICE.contains(problem.code())));
         Pause pause = observed.pause();
         if (pause != null) {
             problems.add(Views.pauseProblem("Automatic failover", pause, observed.pauseScope()));
@@ -121,6 +123,7 @@ final class GroupProblemFinder {
         }
         problems.addAll(SiteProblemFinder.find(observed, masterInfo.placement()));
         problems.replaceAll(problem -> problem.subject().isEmpty() ? problem.withSubject(name) : problem);
+        problems.replaceAll(problem -> Views.applyAcknowledgement(snapshot.state(), name, problem));
         problems.sort(Problem.WORST_FIRST);
         return new Diagnosis(state, problems);
     }

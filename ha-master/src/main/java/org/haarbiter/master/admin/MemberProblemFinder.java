@@ -92,6 +92,7 @@ final class MemberProblemFinder {
                         || !AdoptionCheck.FIXED_BY_ADOPTION.contains(problem.code()))
                 .map(problem -> onlyObserved ? forObservedGroup(problem, lastReport) : problem)
                 .map(problem -> withPrivilegedSession(problem, lastReport).withSubject(member))
+                .map(problem -> Views.applyAcknowledgement(snapshot.state(), name, problem))
                 .toList());
     }
 
@@ -410,7 +411,7 @@ final class MemberProblemFinder {
                     ? Problem.info(
                             ProblemCode.MEMBER_BEING_ADDED,
                             "The server is empty, and is about to be added.",
-                            "If this persists, see the rule MEMBER_ADDED in 'hactl why " + name + "'.")
+                            "If this persists, see the rule MEMBER_ADDED in 'hactl why " + name + " --rules'.")
                     : null;
         }
         if (recorded.addition() == null) {
@@ -620,7 +621,8 @@ final class MemberProblemFinder {
         if (extra.isEmpty()) {
             Remedy remedy = observed.pause() != null
                     ? Remedy.run("No member rejoins during a pause. To end it", "resume " + observed.pauseScope())
-                    : new Remedy("If this persists, see the rule MEMBER_JOINS in 'hactl why " + name + "'.", "");
+                    : new Remedy(
+                            "If this persists, see the rule MEMBER_JOINS in 'hactl why " + name + " --rules'.", "");
             if (!isMissingPurged(lastReport) && lastReport.lostOwnWrites(reports.get(primary), adoptedGroup) != null) {
                 return rebuildRemedy("To rebuild the member", report.member())
                         .problem(
@@ -687,7 +689,7 @@ final class MemberProblemFinder {
                 ? manual.precededBy("It is not rebuilt automatically: " + operatorReason)
                 : new Remedy(
                         "The rebuild policy is automatic. If no rebuild starts, see the rule MEMBER_REBUILD in 'hactl why "
-                                + name + "'.",
+                                + name + " --rules'.",
                         "");
     }
 

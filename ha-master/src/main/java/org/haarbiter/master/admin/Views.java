@@ -39,6 +39,7 @@ import org.haarbiter.master.core.endpoints.EndpointGroup;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.rules.CommandOutcome;
 import org.haarbiter.master.core.rules.Remedy;
+import org.haarbiter.master.core.state.AcknowledgedWarnings;
 import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Group;
@@ -90,6 +91,7 @@ public final class Views {
                                     + untilSuffix(freeze) + ": " + freeze.reason())));
         }
         problems.addAll(SiteViewBuilder.problems(arbiter));
+        problems.replaceAll(problem -> applyAcknowledgement(arbiter.state(), "", problem));
         return new StatusView(
                 masterInfo.cluster(),
                 masterInfo.name(),
@@ -410,6 +412,27 @@ public final class Views {
                         Severity.CRITICAL,
                         Problem.withPeriod(subject + " is paused by " + pause.actor() + untilSuffix(pause) + ": "
                                 + pause.reason()));
+    }
+
+    /**
+     * The problem with the severity {@link Severity#ACKNOWLEDGED} if it is a warning that an operator has accepted.
+     *
+     * @param group empty for a problem of the masters or the fleet
+     */
+    static Problem applyAcknowledgement(ClusterState state, String group, Problem problem) {
+        if (problem.severity() != Severity.WARNING) {
+            return problem;
+        }
+        String scope = state.acknowledged().find(group, problem.code()) == null ? "" : group;
+        AcknowledgedWarnings.Acknowledgement found = state.acknowledged().find(scope, problem.code());
+        if (found == null) {
+            return problem;
+        }
+        String command = "ack " + (scope.isEmpty() ? "--fleet" : scope) + " --warning " + problem.code() + " --clear";
+        return Remedy.run("To see it as a warning again", command)
+                .precededBy(Problem.withPeriod("Acknowledged by " + found.actor() + ": " + found.reason()))
+                .problem(problem.code(), Severity.ACKNOWLEDGED, problem.message())
+                .withSubject(problem.subject());
     }
 
     static List<Problem> worstFirst(List<Problem> problems) {

@@ -16,6 +16,7 @@ import java.util.zip.GZIPOutputStream;
 import org.haarbiter.master.codec.StateCodec;
 import org.haarbiter.master.core.enrollment.Enrollments;
 import org.haarbiter.master.core.reports.ReportState;
+import org.haarbiter.master.core.state.AcknowledgedWarnings;
 import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ChangeHistory;
 import org.haarbiter.master.core.state.ClusterState;
@@ -56,7 +57,8 @@ class AuditHistoryTest {
                         .mapToObj(AuditHistoryTest::event)
                         .toList(),
                 Enrollments.NONE,
-                new TreeMap<>());
+                new TreeMap<>(),
+                AcknowledgedWarnings.NONE);
     }
 
     @Test

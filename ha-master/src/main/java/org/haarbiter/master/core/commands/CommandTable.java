@@ -45,6 +45,7 @@ public final class CommandTable {
             onGroup(AdminCommand.ConfirmAddresses.class, AddressCommands::confirm)
                     .checking(CommandArguments::moves),
             onGroup(AdminCommand.Ack.class, CommandValidator::acknowledge),
+            onSnapshot(AdminCommand.AckWarning.class, CommandValidator::acknowledgeWarning),
             onState(AdminCommand.Undo.class, (state, command, millis) -> ChangeCommands.rejectUndo(state, command)),
             onState(AdminCommand.MarkRelease.class, ChangeCommands::mark).checking(ChangeCommands::checkMarker),
             onState(AdminCommand.Freeze.class, (state, command, millis) -> ChangeCommands.freeze(command, millis)),

@@ -5,10 +5,12 @@ import java.util.Objects;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.stream.Stream;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.PolicyPatch;
 import org.haarbiter.common.model.DurationFormat;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.master.core.observed.DefaultPolicies;
 import org.haarbiter.master.core.observed.GroupSnapshot;
@@ -112,6 +114,33 @@ public final class CommandValidator {
                                 group.name(), command.actor(), command.reason(), snapshot.timestampMillis()),
                         "the failovers of group '" + group.name() + "' are acknowledged (" + failovers
                                 + " consecutive)");
+    }
+
+    static CommandOutcome acknowledgeWarning(GroupSnapshot snapshot, AdminCommand.AckWarning command) {
+        ProblemCode code = Stream.of(ProblemCode.values())
+                .filter(known -> known.name().equalsIgnoreCase(command.code()))
+                .findFirst()
+                .orElse(null);
+        if (code == null) {
+            return CommandOutcome.rejected("no problem code '" + command.code() + "' (hactl check shows the codes)");
+        }
+        if (code.isFailure()) {
+            return CommandOutcome.rejected(code + " is a failure, and an acknowledgement would hide the next one"
+                    + " (for a member under maintenance, start a downtime)");
+        }
+        String scope = snapshot.name().isEmpty() ? "the fleet" : "group '" + snapshot.name() + "'";
+        if (command.clear() && snapshot.state().acknowledged().find(snapshot.name(), code) == null) {
+            return CommandOutcome.rejected(code + " is not acknowledged for " + scope);
+        }
+        return CommandOutcome.accepted(
+                new FleetEntries.WarningAcknowledged(
+                        snapshot.name(),
+                        code,
+                        command.clear(),
+                        command.actor(),
+                        command.reason(),
+                        snapshot.timestampMillis()),
+                "the warning " + code + (command.clear() ? " is no longer" : " is") + " acknowledged for " + scope);
     }
 
     static CommandOutcome resume(GroupSnapshot snapshot, AdminCommand.Resume command) {

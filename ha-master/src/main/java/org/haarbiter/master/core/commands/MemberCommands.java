@@ -312,7 +312,7 @@ final class MemberCommands {
             return CommandOutcome.rejected(command.member()
                     + (group.isOutOfService(command.member())
                             ? " still counts as a replica: retry once the other replicas are known to have all its transactions"
-                                    + " (hactl why " + group.name() + ", rule MEMBER_OUT_OF_SYNC)"
+                                    + " (hactl why " + group.name() + " --rules, rule MEMBER_OUT_OF_SYNC)"
                             : " counts as a replica, and a rebuild discards its data: run hactl fence "
                                     + group.name() + " " + command.member()
                                     + " first, then rebuild it with --no-wait, and unfence it"));

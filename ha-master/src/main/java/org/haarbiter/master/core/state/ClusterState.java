@@ -34,6 +34,7 @@ import org.pcollections.TreePMap;
  * @param recentEvents the latest audit events, oldest first, at most {@link #MAX_RECENT_EVENTS}
  * @param enrollments the join tokens, the issued certificates and the roster
  * @param transitions the latest adoption or release of each group, by name
+ * @param acknowledged the warnings that operators have accepted
  */
 public record ClusterState(
         SortedMap<String, Group> groups,
@@ -49,7 +50,8 @@ public record ClusterState(
         long dnsIndex,
         List<AuditEvent> recentEvents,
         Enrollments enrollments,
-        SortedMap<String, Transition> transitions) {
+        SortedMap<String, Transition> transitions,
+        AcknowledgedWarnings acknowledged) {
 
     /** The number of audit events kept in the state, so that a master restored from a snapshot has them. */
     public static final int MAX_RECENT_EVENTS = 2_000;
@@ -82,7 +84,8 @@ public record ClusterState(
                 0,
                 List.of(),
                 Enrollments.NONE,
-                new TreeMap<>());
+                new TreeMap<>(),
+                AcknowledgedWarnings.NONE);
     }
 
     /** The group, or null. */
@@ -270,12 +273,13 @@ public record ClusterState(
                         group.epoch() + 1, new TreeSet<>(group.dns().classes().keySet()), false, "", null));
         // A released group keeps its transition, which prevents an automatic adoption.
         ClusterState base = groups.containsKey(group.name()) ? withTransition(group.name(), null) : this;
-        return base.withTombstones(
-                remaining,
-                newTombstones,
-                Evacuation.withoutGroup(sites, group.name()),
-                nextDnsIndex(event),
-                eventsWith(event));
+        return base.withAcknowledged(acknowledged.without(group.name()))
+                .withTombstones(
+                        remaining,
+                        newTombstones,
+                        Evacuation.withoutGroup(sites, group.name()),
+                        nextDnsIndex(event),
+                        eventsWith(event));
     }
 
     /**
@@ -287,6 +291,7 @@ public record ClusterState(
         GroupTombstone tombstone = new GroupTombstone(
                 Math.max(epoch + 1, before == null ? 0 : before.epoch()), new TreeSet<>(), true, cluster, null);
         return withTransition(name, null)
+                .withAcknowledged(acknowledged.without(name))
                 .withTombstones(
                         persistent(groups).minus(name),
                         persistent(tombstones).plus(name, tombstone),
@@ -401,6 +406,12 @@ public record ClusterState(
         return next.build();
     }
 
+    ClusterState withAcknowledged(AcknowledgedWarnings changed) {
+        Builder next = new Builder(this);
+        next.acknowledged = changed;
+        return next.build();
+    }
+
     ClusterState withChanges(ChangeHistory history) {
         Builder next = new Builder(this);
         next.changes = history;
@@ -485,9 +496,11 @@ public record ClusterState(
         return map instanceof TreePMap<String, V> persistentMap ? persistentMap : TreePMap.from(map);
     }
 
-    /** True if a fleet or site pause, the freeze, or the stage of an evacuation has changed. These affect many groups. */
+    /** True if a fleet or site pause, the freeze, an acknowledgement or the stage of an evacuation has changed. These affect many groups. */
+    @SuppressWarnings("ReferenceEquality")
     public boolean overridesDifferFrom(ClusterState before) {
         return !Objects.equals(fleetPause, before.fleetPause)
+                || acknowledged != before.acknowledged
                 || !Objects.equals(changes.freeze(), before.changes.freeze())
                 || !sites.keySet().equals(before.sites.keySet())
                 || sites.keySet().stream().anyMatch(name -> !site(name).hasSameOverridesAs(before.site(name)));
@@ -512,6 +525,7 @@ public record ClusterState(
         List<AuditEvent> recentEvents;
         Enrollments enrollments;
         SortedMap<String, Transition> transitions;
+        AcknowledgedWarnings acknowledged;
 
         Builder(ClusterState original) {
             this.groups = original.groups;
@@ -528,6 +542,7 @@ public record ClusterState(
             this.recentEvents = original.recentEvents;
             this.enrollments = original.enrollments;
             this.transitions = original.transitions;
+            this.acknowledged = original.acknowledged;
         }
 
         ClusterState build() {
@@ -545,7 +560,8 @@ public record ClusterState(
                     dnsIndex,
                     recentEvents,
                     enrollments,
-                    transitions);
+                    transitions,
+                    acknowledged);
         }
     }
 }

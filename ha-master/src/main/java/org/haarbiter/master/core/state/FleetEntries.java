@@ -8,6 +8,8 @@ import java.util.Collections;
 import java.util.Objects;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import org.haarbiter.common.model.DurationFormat;
+import org.haarbiter.common.model.ProblemCode;
 import org.jspecify.annotations.Nullable;
 
 /** The log entries for pauses, downtimes, evacuations and other operator commands on a group, a site or the fleet. */
@@ -183,6 +185,27 @@ public final class FleetEntries {
             }
             return GroupChange.of(current.withConsecutiveFailovers(ConsecutiveFailovers.NONE), reason)
                     .by(actor);
+        }
+    }
+
+    /**
+     * An operator has acknowledged a warning of a group, or of the fleet if the group is empty.
+     *
+     * @param cleared true if the acknowledgement is withdrawn instead
+     */
+    @LogEntry.Kind("warning-acknowledged")
+    public record WarningAcknowledged(
+            String group, ProblemCode code, boolean cleared, String actor, String reason, long timestampMillis)
+            implements AtAnyEpoch {
+        @Override
+        public ClusterState applyTo(ClusterState state, long index) {
+            String kind = cleared ? "warning-unacknowledged" : "warning-acknowledged";
+            return state.withAcknowledged(state.acknowledged()
+                            .with(
+                                    group,
+                                    code,
+                                    cleared ? null : new AcknowledgedWarnings.Acknowledgement(actor, reason)))
+                    .withEvent(event(index, this, 0, kind, actor, code + ": " + reason, details("code", code.name())));
         }
     }
 

@@ -254,8 +254,8 @@ class DurabilityIT {
                             "reports blocked writes",
                             TIMEOUT,
                             g -> g.problems().stream().anyMatch(p -> p.code() == ProblemCode.WRITES_WAITING_FOR_ACKS));
-            String reason =
-                    HactlRunner.capture(cluster, "why", TestCluster.GROUP).out();
+            String reason = HactlRunner.capture(cluster, "why", TestCluster.GROUP, "--rules")
+                    .out();
             assertThat(reason).contains("SYNC_REPLICAS_LOST");
             CommandOutput result = HactlRunner.capture(
                     cluster,
