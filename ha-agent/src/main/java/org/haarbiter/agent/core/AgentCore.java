@@ -80,6 +80,7 @@ public final class AgentCore {
     private long watchdogLeaseMillis;
     private String logTruncation = "";
     private List<ServerKill> kills = List.of();
+    private long writableUntilMillis;
     private @Nullable String rebuildProgress;
 
     /**
@@ -338,6 +339,11 @@ public final class AgentCore {
     /** Sets the latest kills of the server, oldest first. They are for the audit log. */
     public void setKills(List<ServerKill> latest) {
         kills = latest;
+    }
+
+    /** Sets {@link AgentStatus#writableUntilMillis}, which is only reported. */
+    public void setWritableUntilMillis(long millis) {
+        writableUntilMillis = millis;
     }
 
     /** Sets the description of the running rebuild's progress, for operators; null for none. */
@@ -831,7 +837,8 @@ public final class AgentCore {
                         reconciler.acksDisabled(server, currentGoal),
                         kills,
                         host.switchoverRequest(),
-                        host.metrics()),
+                        host.metrics(),
+                        writableUntilMillis),
                 host.watchdog(),
                 server.node(),
                 host.usage(),

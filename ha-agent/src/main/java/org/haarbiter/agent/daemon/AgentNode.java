@@ -108,6 +108,7 @@ public final class AgentNode implements AutoCloseable {
     private final MarkerFile completenessFile;
     private final MarkerFile replicationFile;
     private final KillFile killFile;
+    private final LastWriteFile lastWrite;
     private final RestartPolicyCheck restartPolicy = new RestartPolicyCheck();
     private final ReplyGateHolder replyGate;
     private final AgentLoop loop;
@@ -210,6 +211,7 @@ public final class AgentNode implements AutoCloseable {
         }
         this.killFile = new KillFile(stateDirectory);
         killFile.load();
+        this.lastWrite = new LastWriteFile(stateDirectory, System.currentTimeMillis());
         this.stateProbe = new StateDirectoryProbe(
                 stateDirectory, this::probeStateDirectory, StateDirectoryProbe.INTERVAL, Ticker.SYSTEM);
         if (storedStamp.epoch() > 0) {
@@ -454,6 +456,7 @@ public final class AgentNode implements AutoCloseable {
         // A stop hook or a watchdog may have killed the server since this agent started.
         killFile.load();
         StateDirectoryProbe.writeFile(directory);
+        lastWrite.persist(StateDirectoryProbe.INTERVAL.toMillis());
     }
 
     private void persistRelease(EpochStamp released) {
@@ -551,6 +554,10 @@ public final class AgentNode implements AutoCloseable {
         WatchdogStatus protection = watchdog.status();
         core.setWatchdogLeaseMillis((long) protection.withinMillis() + heartbeatIntervalMillis);
         core.setKills(killFile.kills());
+        core.setWritableUntilMillis(lastWrite.update(
+                server.state() == ServerState.RUNNING && server.writable(),
+                server.replication().receiving(),
+                System.currentTimeMillis()));
         List<Problem> blockers = new ArrayList<>();
         List<Problem> problems = daemonProblems();
         Problem restartProblem = restartPolicy.problem(server.instance(), Ticker.SYSTEM.nanos());

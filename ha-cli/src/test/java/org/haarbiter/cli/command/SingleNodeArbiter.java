@@ -563,9 +563,10 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
                 () -> Views.report(state.recentEvents(), state, masterInfo(), group, site, periodSince(sinceAtMillis)));
     }
 
-    private static Views.ReportPeriod periodSince(long sinceMillis) {
+    private Views.ReportPeriod periodSince(long sinceMillis) {
         long nowMillis = System.currentTimeMillis();
-        return new Views.ReportPeriod(sinceMillis, nowMillis, nowMillis, 99.99);
+        return new Views.ReportPeriod(
+                sinceMillis, nowMillis, nowMillis, 99.99, arbiter.ongoingOutages(System.nanoTime(), nowMillis));
     }
 
     @Override

@@ -5,7 +5,7 @@ import org.haarbiter.common.model.Problem;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The write availability and capacity of groups. The report sums the outages of the switches in the audit log; see
+ * The write availability and capacity of groups. The report sums the outages in the audit log, with or without a switch; see
  * {@link OutageView}.
  *
  * @param cluster the arbiter cluster ID
@@ -113,7 +113,8 @@ public record ReportView(
     /**
      * A write outage.
      *
-     * @param epoch the epoch of the first switch of the outage; if that switch failed, another one ended the outage
+     * @param epoch the epoch of the first switch of the outage; if that switch failed, another one ended the outage. 0 if the
+     *     outage had no switch
      * @param site the old primary's site
      * @param planned true if an operator requested the switch and the primary was healthy
      * @param drill true if a drill caused the outage
@@ -121,7 +122,7 @@ public record ReportView(
      * @param to the new primary; empty while there is none, and if the switch was aborted
      * @param outage the whole outage, even if it began before the report period; up to now if it is ongoing
      * @param ended true if the group is writable again
-     * @param actor the rule or the operator; empty if the switch began before the report period
+     * @param actor the rule or the operator; empty without a switch, and if it began before the report period
      * @param cause a description of the cause
      */
     public record Outage(

@@ -16,6 +16,8 @@ import org.jspecify.annotations.Nullable;
  * @param kills the latest kills of the server, oldest first
  * @param switchoverRequest why the member should not be the primary
  * @param metrics where other hosts can read the agent's metrics; null if they cannot
+ * @param writableUntilMillis when the server stopped serving writes, by its host's wall clock; 0 if it serves them, has replicated since,
+ *     or the time is unknown. Only for the availability report
  */
 public record AgentStatus(
         EpochStamp stamp,
@@ -25,7 +27,8 @@ public record AgentStatus(
         boolean acksDisabled,
         List<ServerKill> kills,
         SwitchoverRequest switchoverRequest,
-        @Nullable HostPort metrics) {
+        @Nullable HostPort metrics,
+        long writableUntilMillis) {
     public AgentStatus {
         kills = List.copyOf(kills);
     }
@@ -45,6 +48,7 @@ public record AgentStatus(
                 acksDisabled,
                 List.of(),
                 SwitchoverRequest.NONE,
-                null);
+                null,
+                0);
     }
 }

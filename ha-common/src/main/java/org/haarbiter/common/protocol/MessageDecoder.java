@@ -464,7 +464,8 @@ public final class MessageDecoder {
                 message.getAcksDisabled(),
                 kills(message.getKillsList()),
                 switchoverRequest(message),
-                message.hasMetrics() ? hostPort("report.agent_status.metrics", true, message.getMetrics()) : null);
+                message.hasMetrics() ? hostPort("report.agent_status.metrics", true, message.getMetrics()) : null,
+                nonNegative("report.agent_status.writable_until_millis", message.getWritableUntilMillis()));
     }
 
     private static List<ServerKill> kills(List<ServerKillMessage> messages) throws WireException {

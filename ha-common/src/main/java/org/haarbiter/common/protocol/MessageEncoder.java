@@ -196,6 +196,7 @@ public final class MessageEncoder {
                 .setAcksDisabled(status.acksDisabled())
                 .addAllKills(status.kills().stream().map(MessageEncoder::encode).toList())
                 .setSwitchoverRequest(encode(status.switchoverRequest()))
+                .setWritableUntilMillis(status.writableUntilMillis())
                 .setCommandFailure(TextSanitizer.truncate(status.commandFailure(), WireLimits.MAX_PROBLEM_TEXT))
                 .build();
     }

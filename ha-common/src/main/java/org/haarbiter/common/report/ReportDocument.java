@@ -50,7 +50,7 @@ public record ReportDocument(String title, List<String> summary, List<Chart> cha
         if (report.startsAfter(requestedFromMillis)) {
             summary.add("That audit log only reaches back to " + format(times, report.fromMillis()) + ".");
         }
-        summary.add(verdict(report) + ". Only outages with a failover or switchover are counted.");
+        summary.add(verdict(report) + ".");
         long forecasts = report.capacity().stream()
                 .filter(row -> row.exhaustedAtMillis() != null)
                 .count();
@@ -157,7 +157,7 @@ public record ReportDocument(String title, List<String> summary, List<Chart> cha
                     cells.get(0) + (outage.ended() ? "" : ", ongoing"),
                     cells.get(1),
                     cells.get(2),
-                    Long.toString(outage.epoch()),
+                    outage.epoch() == 0 ? "-" : Long.toString(outage.epoch()),
                     orDash(outage.site()),
                     outage.drill() ? "drill" : outage.planned() ? "planned" : "failure",
                     orDash(outage.from()),

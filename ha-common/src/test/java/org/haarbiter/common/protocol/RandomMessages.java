@@ -125,7 +125,8 @@ public final class RandomMessages {
                         random.nextBoolean(),
                         random.nextBoolean() ? List.of() : List.of(new ServerKill(count(), text(200))),
                         pick(SwitchoverRequest.values()),
-                        orNull(hostPort())),
+                        orNull(hostPort()),
+                        count()),
                 new WatchdogStatus(pick(WatchdogStatus.Kind.values()), random.nextInt(100_000)),
                 kind.streamed() ? orNull(node()) : null,
                 random.nextBoolean()

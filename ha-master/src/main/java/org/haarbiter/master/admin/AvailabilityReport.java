@@ -7,11 +7,14 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
+import org.haarbiter.common.api.OutageView;
 import org.haarbiter.common.api.ReportView;
 import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ClusterState;
+import org.haarbiter.master.core.state.Detection;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
+import org.haarbiter.master.core.state.ReportEntries;
 import org.haarbiter.master.core.state.SwitchStep;
 import org.haarbiter.master.core.state.UnfinishedSwitch;
 import org.haarbiter.master.core.state.WriteOutage;
@@ -56,6 +59,26 @@ final class AvailabilityReport {
         }
     }
 
+    /** A period without writes that was recorded apart from the switches, by the wall clock. */
+    private record Gap(long startMillis, long endMillis, boolean lowerBound, AuditEvent event, boolean ended) {
+        static Gap of(AuditEvent event, boolean ended) {
+            WriteOutage outage = Objects.requireNonNull(event.switchFacts().outage());
+            return new Gap(
+                    outage.startedAtMillis(),
+                    outage.switchedAtMillis(),
+                    outage.detection().lowerBound(),
+                    event,
+                    ended);
+        }
+
+        Gap between(long newStartMillis, long newEndMillis) {
+            return new Gap(newStartMillis, newEndMillis, lowerBound, event, ended);
+        }
+    }
+
+    /** The current group's gaps that no switch has accounted for yet. They do not overlap. */
+    private final List<Gap> gaps = new ArrayList<>();
+
     private final @Nullable String site;
     private final long fromMillis;
     private final long toMillis;
@@ -76,7 +99,7 @@ final class AvailabilityReport {
      * event.
      */
     static @Nullable AuditEvent stripEvidence(AuditEvent event) {
-        if (SwitchStep.of(event) == null) {
+        if (SwitchStep.of(event) == null && !isGap(event)) {
             return null;
         }
         TreeMap<String, String> details = new TreeMap<>(event.details());
@@ -91,6 +114,10 @@ final class AvailabilityReport {
                 event.message(),
                 details,
                 event.facts());
+    }
+
+    private static boolean isGap(AuditEvent event) {
+        return event.kind().equals(ReportEntries.OutageRecorded.KIND);
     }
 
     /**
@@ -113,14 +140,80 @@ final class AvailabilityReport {
                 site, Math.min(period.fromMillis(), period.toMillis()), period.toMillis(), period.nowMillis());
         for (Group each : state.groups().values()) {
             if (group == null || group.equals(each.name())) {
+                List<AuditEvent> own = events.stream()
+                        .filter(e -> e.group().equals(each.name()))
+                        .toList();
+                own.stream().filter(AvailabilityReport::isGap).forEach(e -> report.addGap(Gap.of(e, true)));
+                period.ongoing().stream()
+                        .filter(e -> e.group().equals(each.name()))
+                        .forEach(e -> report.addGap(Gap.of(e, false)));
                 report.addGroup(
-                        each,
-                        events.stream()
-                                .filter(e -> e.group().equals(each.name()) && SwitchStep.of(e) != null)
-                                .toList());
+                        each, own.stream().filter(e -> SwitchStep.of(e) != null).toList());
+                report.countGaps(each);
             }
         }
         return report.build(masterInfo, period.targetPercent());
+    }
+
+    /** Two leaders may have recorded the same outage. */
+    private void addGap(Gap gap) {
+        Gap merged = gap;
+        while (!gaps.isEmpty()
+                && gaps.get(gaps.size() - 1).endMillis() >= merged.startMillis()
+                && gaps.get(gaps.size() - 1).startMillis() <= merged.endMillis()) {
+            Gap last = gaps.remove(gaps.size() - 1);
+            merged = merged.between(
+                    Math.min(last.startMillis(), merged.startMillis()), Math.max(last.endMillis(), merged.endMillis()));
+        }
+        gaps.add(merged);
+    }
+
+    /** Extends a failover's outage by the gap that leads up to it, and removes the outage's time from the gaps. */
+    private WriteOutage absorbGaps(WriteOutage outage, long endMillis) {
+        long startMillis = outage.startedAtMillis();
+        for (Gap gap : gaps) {
+            if (!outage.switchover() && gap.startMillis() < startMillis && gap.endMillis() >= startMillis) {
+                startMillis = gap.startMillis();
+            }
+        }
+        List<Gap> remaining = new ArrayList<>();
+        for (Gap gap : gaps) {
+            if (gap.startMillis() < startMillis) {
+                remaining.add(gap.between(gap.startMillis(), Math.min(gap.endMillis(), startMillis)));
+            }
+            if (gap.endMillis() > endMillis) {
+                remaining.add(gap.between(Math.max(gap.startMillis(), endMillis), gap.endMillis()));
+            }
+        }
+        gaps.clear();
+        gaps.addAll(remaining);
+        Detection detection = new Detection(
+                outage.switchedAtMillis() - startMillis, outage.detection().lowerBound());
+        return new WriteOutage(outage.switchover(), outage.drill(), detection, outage.switchedAtMillis());
+    }
+
+    private void countGaps(Group group) {
+        for (Gap gap : gaps) {
+            String primary = gap.event().details().getOrDefault("member", "");
+            long millis = gap.endMillis() - gap.startMillis();
+            WriteOutage outage =
+                    new WriteOutage(false, false, new Detection(millis, gap.lowerBound()), gap.endMillis());
+            if (count(group, primary, outage, gap.endMillis())) {
+                outages.add(new ReportView.Outage(
+                        group.name(),
+                        0,
+                        siteOf(group, primary),
+                        false,
+                        false,
+                        primary,
+                        gap.ended() ? primary : "",
+                        new OutageView(gap.startMillis(), millis, null, null, gap.lowerBound(), null),
+                        gap.ended(),
+                        "",
+                        gap.event().message()));
+            }
+        }
+        gaps.clear();
     }
 
     private void addGroup(Group group, List<AuditEvent> events) {
@@ -223,26 +316,13 @@ final class AvailabilityReport {
             Group group,
             @Nullable AuditEvent startEvent,
             long lastEpoch,
-            WriteOutage outage,
+            WriteOutage logged,
             String primary,
             String newPrimary,
             long endMillis,
             boolean finished) {
-        long afterPeriodMillis = Math.max(0, endMillis - toMillis);
-        long millis = Math.min(outage.totalMillis(endMillis), endMillis - fromMillis) - afterPeriodMillis;
-        if (endMillis < fromMillis || (afterPeriodMillis > 0 && millis <= 0)) {
-            return;
-        }
-        Totals totals = totalsFor(group, primary);
-        totals.downMillis += millis;
-        totals.longestMillis = Math.max(totals.longestMillis, millis);
-        totals.lowerBound |= outage.isLowerBound(endMillis);
-        if (outage.switchover()) {
-            totals.switchovers++;
-        } else {
-            totals.failovers++;
-        }
-        if (site == null || site.equals(siteOf(group, primary))) {
+        WriteOutage outage = absorbGaps(logged, endMillis);
+        if (count(group, primary, outage, endMillis)) {
             outages.add(new ReportView.Outage(
                     group.name(),
                     startEvent == null ? lastEpoch : startEvent.epoch(),
@@ -256,6 +336,25 @@ final class AvailabilityReport {
                     startEvent == null ? "" : startEvent.actor(),
                     startEvent == null ? "the switch began before this period" : startEvent.message()));
         }
+    }
+
+    /** Adds the part of an outage that is within the period to the totals. Returns true if the report lists the outage. */
+    private boolean count(Group group, String primary, WriteOutage outage, long endMillis) {
+        long afterPeriodMillis = Math.max(0, endMillis - toMillis);
+        long millis = Math.min(outage.totalMillis(endMillis), endMillis - fromMillis) - afterPeriodMillis;
+        if (endMillis < fromMillis || (afterPeriodMillis > 0 && millis <= 0)) {
+            return false;
+        }
+        Totals totals = totalsFor(group, primary);
+        totals.downMillis += millis;
+        totals.longestMillis = Math.max(totals.longestMillis, millis);
+        totals.lowerBound |= outage.isLowerBound(endMillis);
+        if (outage.switchover()) {
+            totals.switchovers++;
+        } else {
+            totals.failovers++;
+        }
+        return site == null || site.equals(siteOf(group, primary));
     }
 
     private Totals totalsFor(Group group, String primary) {

@@ -227,6 +227,9 @@ final class GroupProblemFinder {
                             snapshot.nowNanos() - snapshot.observations().phaseSinceNanos())
                     + (pending == null || pending.reason().isEmpty() ? "" : ": " + pending.reason());
             Remedy remedy = pending == null ? Remedy.NONE : pending.remedy();
+            if (remedy.equals(Remedy.NONE) && Views.millis(snapshot.phaseNanos()) < STUCK_MILLIS) {
+                remedy = new Remedy("Wait: the switch continues automatically.", "");
+            }
             problems.add(remedy.problem(
                     ProblemCode.SWITCH_IN_PROGRESS,
                     observed.isPrimaryWritable() ? Severity.WARNING : Severity.CRITICAL,

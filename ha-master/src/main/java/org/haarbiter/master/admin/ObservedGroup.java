@@ -43,7 +43,9 @@ final class ObservedGroup {
         this.group = snapshot.group();
         this.readiness = group == null ? null : Readiness.of(snapshot);
         this.reports = snapshot.reports();
-        this.explanations = arbiter.explain(name, nowNanos, timestampMillis);
+        this.explanations = arbiter.explain(name, nowNanos, timestampMillis).stream()
+                .map(explanation -> RecoveryProgress.advise(snapshot, explanation))
+                .toList();
     }
 
     /** The placement problems of a Redis Cluster shard; empty for any other group. */

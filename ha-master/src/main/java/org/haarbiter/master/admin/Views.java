@@ -238,8 +238,10 @@ public final class Views {
      * The period of a report, by the wall clock in ms, and its availability target.
      *
      * @param nowMillis the time of the state, at least {@code toMillis}
+     * @param ongoing see {@link Arbiter#ongoingOutages}
      */
-    public record ReportPeriod(long fromMillis, long toMillis, long nowMillis, double targetPercent) {}
+    public record ReportPeriod(
+            long fromMillis, long toMillis, long nowMillis, double targetPercent, List<AuditEvent> ongoing) {}
 
     /**
      * Adds the open problems and the capacity of the report's groups.

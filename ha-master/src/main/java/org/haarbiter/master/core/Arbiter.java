@@ -39,6 +39,7 @@ import org.haarbiter.master.core.state.LogEntry;
 import org.haarbiter.master.core.state.PendingHooks;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.QuorumTopology;
+import org.haarbiter.master.core.state.ReportEntries.OutageRecorded;
 import org.haarbiter.master.core.state.ServingMembers;
 import org.haarbiter.master.core.state.SwitchEntries;
 import org.jspecify.annotations.Nullable;
@@ -49,6 +50,9 @@ import org.jspecify.annotations.Nullable;
  * Confined to one thread; time is passed in as this master's monotonic nanoseconds.
  */
 public final class Arbiter {
+    /** After a mass failure, these entries must not delay the decisions. */
+    private static final int MAX_OUTAGES_PER_CALL = 10;
+
     private final RuleSettings settings;
     private final GroupTrackers trackers;
     private final LivenessTracker liveness;
@@ -139,6 +143,9 @@ public final class Arbiter {
             GroupTracker tracker = trackers.get(events.get(i).group());
             if (tracker != null && events.get(i).kind().equals(FleetEntries.FailoverSkipped.KIND)) {
                 tracker.onFailureRecorded(nowNanos);
+            }
+            if (tracker != null && !isLeader() && events.get(i).kind().equals(OutageRecorded.KIND)) {
+                tracker.writeAvailability().outages().onLogged();
             }
         }
     }
@@ -387,6 +394,35 @@ public final class Arbiter {
         }
         servingCheckedNanos = nowNanos + 1;
         return fleet.servingEntry(changes, timestampMillis);
+    }
+
+    /** Removes and returns some outages that have ended without a switch, for the caller to propose. Empty on followers. */
+    public List<LogEntry> takeOutages(long nowNanos, long timestampMillis) {
+        List<LogEntry> entries = new ArrayList<>();
+        for (GroupTracker tracker : isLeader() ? trackers.all() : List.<GroupTracker>of()) {
+            Group group = tracker.group();
+            LogEntry entry = group == null || entries.size() == MAX_OUTAGES_PER_CALL
+                    ? null
+                    : tracker.writeAvailability().outages().take(group, nowNanos, timestampMillis);
+            if (entry != null) {
+                entries.add(entry);
+            }
+        }
+        return entries;
+    }
+
+    /** The outages that continue and have no switch, up to now, in the form in which they would be logged. */
+    public List<AuditEvent> ongoingOutages(long nowNanos, long timestampMillis) {
+        List<AuditEvent> events = new ArrayList<>();
+        for (GroupTracker tracker : trackers.all()) {
+            Group group = tracker.group();
+            OutageRecorded outage =
+                    group == null ? null : tracker.writeAvailability().ongoingOutage(group, nowNanos, timestampMillis);
+            if (outage != null) {
+                events.add(outage.toEvent(0, 0));
+            }
+        }
+        return events;
     }
 
     /** Ends an expired freeze, or pause of the fleet or a site; null if there is none or this master is not the leader. */

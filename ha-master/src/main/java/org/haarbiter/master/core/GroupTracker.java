@@ -377,7 +377,7 @@ final class GroupTracker {
                 // A stop cannot wait for the retry delay of an earlier switchover.
                 abortedNanos = Long.MIN_VALUE;
             }
-            writeAvailability.onPrimaryReport(latest);
+            writeAvailability.onPrimaryReport(group, latest);
             confirmLogByPrimary(group);
             history.onPrimaryReport(latest, group);
         } else if (group != null && isReplicaOfReachablePrimary(group, latest)) {
@@ -497,6 +497,10 @@ final class GroupTracker {
         return lastReport == null || nowNanos - lastReport.arrivedNanos() > heartbeatTimeoutNanos / 2;
     }
 
+    WriteAvailabilityTracker writeAvailability() {
+        return writeAvailability;
+    }
+
     PositionHistory history() {
         return history;
     }
@@ -593,6 +597,7 @@ final class GroupTracker {
         if (previous == null || !previous.primary().equals(group.primary())) {
             writeAvailability.onPrimaryChanged(nowNanos);
         }
+        writeAvailability.onApplied(group, reports.get(group.primary()), nowNanos);
         if (previous != null) {
             trackChanges(previous, group, nowNanos);
         }

@@ -6,6 +6,8 @@ import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.state.Detection;
 import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.ReportEntries.OutageRecorded;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Tracks the last moment at which a group's primary is known to have served writes. Every master tracks it, so that a new leader
@@ -14,6 +16,17 @@ import org.haarbiter.master.core.state.Group;
  */
 final class WriteAvailabilityTracker {
     private static final long NEVER = Long.MIN_VALUE / 2;
+
+    /** A primary's agent reconnects within this time. After that, the replicas' reports or their absence show whether it serves writes. */
+    private static final long SILENCE_NANOS = Nanos.ofMillis(10_000);
+
+    private final OutageRecorder outages = new OutageRecorder();
+
+    /** When this master last began to receive the group's reports. */
+    private long listeningSinceNanos = NEVER;
+
+    /** Unlike {@link #lastServedNanos}, it does not advance merely because this master observed nothing. */
+    private long seenServingNanos = NEVER;
 
     /** The heartbeat timeout. A shorter gap between heartbeats or probes is normal. */
     private final long timeoutNanos;
@@ -64,6 +77,7 @@ final class WriteAvailabilityTracker {
     void onAgentReport(Group group, MemberReport report, long arrivedNanos) {
         if (arrivedNanos - anyReportNanos >= timeoutNanos) {
             // This master was down, paused or cut off from the whole group.
+            listeningSinceNanos = arrivedNanos;
             mayHaveServedUntil(arrivedNanos);
         }
         anyReportNanos = arrivedNanos;
@@ -72,6 +86,9 @@ final class WriteAvailabilityTracker {
         long contactNanos = contactNanos(group, report, arrivedNanos);
         if (contactNanos - primaryReportNanos >= timeoutNanos && contactNanos > lastServedNanos) {
             mayHaveServedUntil(contactNanos);
+            if (!stopped && contactNanos - Math.max(listeningSinceNanos, primaryReportNanos) >= SILENCE_NANOS) {
+                seenServingNanos = contactNanos;
+            }
         }
     }
 
@@ -99,7 +116,7 @@ final class WriteAvailabilityTracker {
     }
 
     /** Records a report of the primary. */
-    void onPrimaryReport(ReceivedReport primary) {
+    void onPrimaryReport(Group group, ReceivedReport primary) {
         MemberReport report = primary.report();
         long arrivedNanos = primary.arrivedNanos();
         suspected = false;
@@ -126,6 +143,53 @@ final class WriteAvailabilityTracker {
         }
         stopped = unknown ? stopped : !servesWrites(report);
         primaryReportNanos = unknown ? NEVER : arrivedNanos;
+        if (servesWrites(report) && Nanos.ofMillis(report.waitingMillis()) < timeoutNanos) {
+            seenServingNanos = arrivedNanos;
+            outages.onUp(arrivedNanos);
+        } else if (!unknown) {
+            onDown(group, report, arrivedNanos);
+        }
+    }
+
+    /** Records the group's new state, given the primary's latest report, if there is one. */
+    void onApplied(Group group, @Nullable ReceivedReport primary, long nowNanos) {
+        outages.onApplied(group, nowNanos);
+        // A restarted master receives reports before it has applied its log, and its first response may end the outage.
+        if (seenServingNanos == NEVER
+                && primary != null
+                && !primary.report().writable()
+                && primary.report().agentStatus().writableUntilMillis() > 0) {
+            onDown(group, primary.report(), nowNanos);
+        }
+    }
+
+    private void onDown(Group group, MemberReport report, long nowNanos) {
+        if (Math.max(report.acceptedEpoch(), report.agentStatus().stamp().epoch()) > group.epoch()) {
+            // This master has not applied a switch yet.
+            return;
+        }
+        // The agent of a cluster's node knows only its own node.
+        boolean knowsStart = report.node() == null
+                && report.member().equals(group.history().writerHistory().lastWritable());
+        long agentMillis = knowsStart ? report.agentStatus().writableUntilMillis() : 0;
+        outages.onDown(
+                group,
+                report,
+                new OutageRecorder.Start(lastServedNanos, lowerBound, agentMillis, seenServingNanos),
+                nowNanos);
+    }
+
+    OutageRecorder outages() {
+        return outages;
+    }
+
+    /** See {@link OutageRecorder#ongoing}. */
+    @Nullable
+    OutageRecorded ongoingOutage(Group group, long nowNanos, long timestampMillis) {
+        OutageRecorder.Start silence = nowNanos - lastServedNanos < SILENCE_NANOS
+                ? null
+                : new OutageRecorder.Start(lastServedNanos, lowerBound, 0, seenServingNanos);
+        return outages.ongoing(group, silence, nowNanos, timestampMillis);
     }
 
     private static boolean servesWrites(MemberReport report) {

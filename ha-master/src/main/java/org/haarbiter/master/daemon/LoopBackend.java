@@ -483,8 +483,11 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
             @Nullable String group, @Nullable String site, long sinceMillis, long untilMillis, boolean local) {
         return runQuery(
                         local,
-                        (arbiter, masterInfo, now, timestampMillis) ->
-                                new QueryContext(arbiter.state(), masterInfo, timestampMillis))
+                        (arbiter, masterInfo, now, timestampMillis) -> new ReportContext(
+                                arbiter.state(),
+                                masterInfo,
+                                timestampMillis,
+                                arbiter.ongoingOutages(now, timestampMillis)))
                 .thenCombineAsync(
                         status(local),
                         (context, status) -> callUnchecked(() -> {
@@ -499,7 +502,8 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
                                     range.fromMillis(),
                                     Math.min(untilMillis, nowMillis),
                                     nowMillis,
-                                    settings.reports().targetPercent());
+                                    settings.reports().targetPercent(),
+                                    context.ongoingOutages());
                             return Views.withCurrentState(
                                     Views.report(
                                                     range.events(),
@@ -518,6 +522,9 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
 
     /** The inputs of a response that reads files and is therefore built off the loop's thread. */
     private record QueryContext(ClusterState state, MasterInfo masterInfo, long timestampMillis) {}
+
+    private record ReportContext(
+            ClusterState state, MasterInfo masterInfo, long timestampMillis, List<AuditEvent> ongoingOutages) {}
 
     private static boolean matchesGroup(AuditEvent event, @Nullable String group) {
         return group == null || event.group().equals(group);

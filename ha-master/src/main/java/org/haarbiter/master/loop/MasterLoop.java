@@ -487,7 +487,7 @@ public final class MasterLoop implements LogListener, AutoCloseable {
     }
 
     /**
-     * Proposes changes to the serving members, pause expiry and endpoint health. No writes wait for these, so once per
+     * Proposes changes to the serving members, pause expiry, endpoint health and past outages. No writes wait for these, so once per
      * tick is enough.
      */
     private void decideFleetChanges() {
@@ -503,6 +503,7 @@ public final class MasterLoop implements LogListener, AutoCloseable {
         if (endpointChange != null) {
             submit(endpointChange);
         }
+        arbiter.takeOutages(ticker.nanos(), wallClock.getAsLong()).forEach(this::submit);
     }
 
     /**

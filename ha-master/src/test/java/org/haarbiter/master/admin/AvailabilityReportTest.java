@@ -99,7 +99,7 @@ class AvailabilityReportTest {
                 MASTER_INFO,
                 null,
                 site.isEmpty() ? null : site,
-                new Views.ReportPeriod(0, 100_000, 100_000, 99));
+                new Views.ReportPeriod(0, 100_000, 100_000, 99, List.of()));
     }
 
     @Test
@@ -188,7 +188,12 @@ class AvailabilityReportTest {
                 .applyTo(stateWithGroup(), 2);
 
         ReportView report = AvailabilityReport.of(
-                List.of(), stuck, MASTER_INFO, null, null, new Views.ReportPeriod(50_000, 100_000, 100_000, 99));
+                List.of(),
+                stuck,
+                MASTER_INFO,
+                null,
+                null,
+                new Views.ReportPeriod(50_000, 100_000, 100_000, 99, List.of()));
         assertThat(report.groups().get(0).availability()).isZero();
         assertThat(report.outages())
                 .extracting(entry -> entry.outage().totalMillis(), ReportView.Outage::epoch, ReportView.Outage::ended)
@@ -224,7 +229,7 @@ class AvailabilityReportTest {
                 MASTER_INFO,
                 null,
                 null,
-                new Views.ReportPeriod(fromMillis, toMillis, 100_000, 99));
+                new Views.ReportPeriod(fromMillis, toMillis, 100_000, 99, List.of()));
     }
 
     @Test
@@ -272,7 +277,7 @@ class AvailabilityReportTest {
                 MASTER_INFO,
                 null,
                 null,
-                new Views.ReportPeriod(70_000, 100_000, 100_000, 99));
+                new Views.ReportPeriod(70_000, 100_000, 100_000, 99, List.of()));
         assertThat(report.withRequestedStart(69_000).incomplete()).isFalse();
         assertThat(report.withRequestedStart(0)
                         .withCurrentState(List.of(), List.of())

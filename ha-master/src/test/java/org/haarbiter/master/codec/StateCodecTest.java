@@ -21,6 +21,7 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MasterAddresses;
 import org.haarbiter.common.model.PasswordTask;
 import org.haarbiter.common.model.PreparationTask.Action;
+import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.Proof;
 import org.haarbiter.common.model.ServerChange.Purpose;
 import org.haarbiter.common.model.TargetRole;
@@ -290,6 +291,9 @@ class StateCodecTest {
                 new FleetEntries.Resumed("g", "me", "done", 8),
                 new ReportEntries.ReportDelivered("daily", "mail", 20_000, 8),
                 new ReportEntries.ReportRequested("me", "test", 8),
+                new ReportEntries.OutageRecorded("g", "a", 2, 7, true, "a was read-only", 8),
+                new FleetEntries.WarningAcknowledged("g", ProblemCode.MYISAM_TABLE, false, "me", "known", 8),
+                new FleetEntries.WarningAcknowledged("", ProblemCode.MYISAM_TABLE, true, "me", "fixed", 8),
                 new ReportEntries.UsageRecorded(new TreeMap<>(Map.of("g", new ReportState.Peaks(1, 2, -1))), 8),
                 new FleetEntries.DowntimeStarted("g", "c", "me", "another disk", 8, 60_000),
                 new FleetEntries.DowntimeEnded("g", "c", "me", "done", 8),

@@ -20,6 +20,7 @@ import org.haarbiter.common.api.MasterView;
 import org.haarbiter.common.api.MastersView;
 import org.haarbiter.common.api.OutageView;
 import org.haarbiter.common.api.PolicyPatch;
+import org.haarbiter.common.api.ReportView;
 import org.haarbiter.common.api.SiteSpec;
 import org.haarbiter.common.api.SwitchView;
 import org.haarbiter.common.api.TrafficClassSpec;
@@ -94,7 +95,7 @@ final class MasterScenario {
             "config, leader, step-down, partition, peer-report, steady, heartbeat, send, deliver, converge, wait, stall,"
                     + " commit, fail, replay, dns-verified, sources, promote, switchover, failover, rebuild, accept, remove, demote, pause,"
                     + " resume, policy, ack, adopt, plan, release, hand-over, take-over, delete, register, schedule, confirm, unschedule, fence,"
-                    + " unfence, rebuilds, drills, drill, traffic-class, hook, site, downtime, downtime-end, why, show, outage, restart,"
+                    + " unfence, rebuilds, drills, drill, traffic-class, hook, site, downtime, downtime-end, why, show, outage, report, restart,"
                     + " restart-without-log, apply, backup, restore, new-secret, dns-repair, truncation, problems, dns, resolved";
 
     private static final MasterInfo MASTER_INFO = masterInfo(List.of());
@@ -317,6 +318,7 @@ final class MasterScenario {
             case "why" -> printExplanation(line);
             case "show" -> printGroup(line);
             case "outage" -> printOutages(line);
+            case "report" -> printReport(line);
             case "restart" -> restart(line).onApplied(state, nanos());
             case "restart-without-log" -> restart(line);
             case "apply" -> masters.values().forEach(master -> master.onApplied(state, nanos()));
@@ -1069,6 +1071,27 @@ final class MasterScenario {
                                     + ", failover " + outage.failoverMillis()
                                     + (outage.lowerBound() ? ", lower bound" : "")));
         }
+    }
+
+    /** Commits the outages that have ended without a switch, and prints those of the availability report, oldest first. */
+    private void printReport(ScenarioLine line) {
+        line.requireAtMost(0);
+        Arbiter currentLeader = requireLeader(line);
+        currentLeader.takeOutages(nanos(), wallMillis()).forEach(this::apply);
+        Views.ReportPeriod period = new Views.ReportPeriod(
+                0, wallMillis(), wallMillis(), 99.99, currentLeader.ongoingOutages(nanos(), wallMillis()));
+        ReportView report;
+        try {
+            report = Views.report(state.recentEvents(), state, MASTER_INFO, GROUP, null, period);
+        } catch (AdminException e) {
+            throw line.error("the report cannot be built: " + e.getMessage());
+        }
+        List<ReportView.Outage> outages = new ArrayList<>(report.outages());
+        Collections.reverse(outages);
+        outages.forEach(outage -> print((outage.epoch() == 0 ? "no switch" : "epoch " + outage.epoch()) + ": "
+                + outage.outage().totalMillis() + " ms" + (outage.ended() ? "" : ", ongoing") + ": " + outage.cause()));
+        print("down for "
+                + report.groups().stream().mapToLong(ReportView.Row::downMillis).sum() + " ms");
     }
 
     /** A master restarts as a follower, and has not applied its snapshot yet. */

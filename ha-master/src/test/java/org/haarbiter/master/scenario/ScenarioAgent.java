@@ -94,6 +94,7 @@ final class ScenarioAgent {
     private boolean acksDisabled;
     private final List<ServerKill> kills = new ArrayList<>();
     private SwitchoverRequest switchoverRequest = SwitchoverRequest.NONE;
+    private long writableUntilMillis;
     private long requestedLeaseMillis;
     private boolean sourceLost;
     private long lagMillis;
@@ -365,6 +366,8 @@ final class ScenarioAgent {
             case "requests" ->
                 switchoverRequest =
                         SwitchoverRequest.valueOf(value.toUpperCase(Locale.ROOT).replace('-', '_'));
+            case "writable-until" ->
+                writableUntilMillis = MasterScenario.WALL_CLOCK_START_MILLIS + Long.parseLong(value);
             case "virtual-ip" -> virtualIps = List.of(value);
             case "unsupported" ->
                 blockers = List.of(Problem.critical(
@@ -603,7 +606,8 @@ final class ScenarioAgent {
                                 acksDisabled,
                                 kills,
                                 switchoverRequest,
-                                new HostPort(name.replaceAll("[/@]", "."), 9101)),
+                                new HostPort(name.replaceAll("[/@]", "."), 9101),
+                                writableUntilMillis),
                         watchdog,
                         node(),
                         List.of(),

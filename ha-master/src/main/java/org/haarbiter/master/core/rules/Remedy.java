@@ -31,6 +31,11 @@ public record Remedy(String text, String command) {
         return new Remedy(purpose + ", run 'hactl " + command + " --reason ...'.", command);
     }
 
+    /** True if the remedy's command may lose acknowledged writes. */
+    public boolean acceptsDataLoss() {
+        return command.endsWith(" --accept-data-loss");
+    }
+
     /** A problem without a subject that has this remedy and command. */
     public Problem problem(ProblemCode code, Severity severity, String message) {
         return new Problem(code, severity, "", message, text, command);

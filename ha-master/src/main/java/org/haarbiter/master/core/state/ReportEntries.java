@@ -7,6 +7,8 @@ import java.time.LocalDate;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SortedMap;
+import java.util.TreeMap;
+import org.haarbiter.common.model.DurationFormat;
 import org.haarbiter.master.core.reports.ReportState;
 
 /** The log entries of reports. No rule depends on them. */
@@ -74,6 +76,48 @@ public final class ReportEntries {
                             ARBITER,
                             "the peak usage of " + groups.size() + " groups is recorded for the capacity forecast",
                             details()));
+        }
+    }
+
+    /**
+     * A period without writes that no switch accounts for. The entry belongs to no group, so that it never delays a decision. Times are by
+     * the wall clock.
+     *
+     * @param lowerBound true if writes may have stopped earlier
+     */
+    @LogEntry.Kind(OutageRecorded.KIND)
+    public record OutageRecorded(
+            String groupName,
+            String primary,
+            long startMillis,
+            long endMillis,
+            boolean lowerBound,
+            String cause,
+            long timestampMillis)
+            implements AtAnyEpoch {
+        /** The kind of the entry and of its audit event. */
+        public static final String KIND = "write-outage";
+
+        @Override
+        public ClusterState applyTo(ClusterState state, long index) {
+            Group current = state.group(groupName);
+            return current == null ? state : state.withEvent(toEvent(index, current.epoch()));
+        }
+
+        /** The audit event, whose facts have the outage as one that was detected at its end. */
+        public AuditEvent toEvent(long index, long epoch) {
+            long millis = Math.max(0, endMillis - startMillis);
+            WriteOutage outage = new WriteOutage(false, false, new Detection(millis, lowerBound), endMillis);
+            return new AuditEvent(
+                    index,
+                    timestampMillis,
+                    groupName,
+                    epoch,
+                    KIND,
+                    ARBITER,
+                    "no writes for " + (lowerBound ? "at least " : "") + DurationFormat.format(millis) + ": " + cause,
+                    details("member", primary),
+                    new SwitchFacts(outage, null, new TreeMap<>()));
         }
     }
 
