@@ -4,7 +4,7 @@ import {button} from './dialog.js';
 import {caller, fleetStatus, poll} from './api.js';
 import {filter, isStale, redraw, setQueryParam} from './page.js';
 import {links} from './share.js';
-import {STATES, ago, count, duration, groupPath, outageTotal, placeholder, problem, problems, queryParam, rank, sitePath, stateOf, timestamp, transition, worstFirst} from './format.js';
+import {STATES, ago, colour, count, duration, groupPath, isCritical, outageTotal, placeholder, problem, problems, queryParam, rank, sitePath, stateOf, timestamp, transition, worstFirst} from './format.js';
 
 const ROW_HEIGHT = 32;
 const VISIBLE_ROWS = 16;
@@ -17,8 +17,8 @@ const MAX_LIST_ITEMS = 5;
 const MIN_MERGED_GROUPS = 3;
 const HEADERS = ['Group', 'State', 'Engine', 'Primary', 'Site', 'Address', 'Epoch', 'Healthy', 'Lag', 'DNS', 'Last switch'];
 
-/** Orders by state, worst first, then by priority. @param {any} a @param {any} b */
-const byUrgency = (a, b) => rank(a.state) - rank(b.state) || a.policy.priority - b.policy.priority;
+/** Orders by colour, worst first, then by state, severity and priority. @param {any} a @param {any} b */
+const byUrgency = (a, b) => rank(colour(a)) - rank(colour(b)) || rank(a.state) - rank(b.state) || isCritical(b) - isCritical(a) || a.policy.priority - b.policy.priority;
 
 /** The fleet's other arbiter clusters, each with its polled status. */
 const otherClusters = () => (caller()?.clusters ?? []).map(name => ({name, resource: poll(`/v1/clusters/${encodeURIComponent(name)}`, 2_000)}));
@@ -78,15 +78,15 @@ const counts = (groups, text) => html`<ul class="counts">${Object.keys(STATES).m
 /** The groups that need an operator, merged by cause: an unreachable site, or the code of the worst problem. @param {any[]} groups */
 function causes(groups) {
   const cause = group => group.health.unreachableSites.length ? `site ${group.health.unreachableSites[0]}` : group.problems[0]?.code;
-  const affected = groups.filter(group => ['down', 'degraded', 'not-adopted', 'observed'].includes(group.state)).sort(byUrgency);
-  return [...Map.groupBy(affected, group => `${group.state} ${cause(group)}`).values()].flatMap(related => related.length >= MIN_MERGED_GROUPS ? [related] : related.map(group => [group]))
+  const affected = groups.filter(group => ['down', 'degraded', 'not-adopted', 'observed'].includes(colour(group))).sort(byUrgency);
+  return [...Map.groupBy(affected, group => `${group.state} ${isCritical(group)} ${cause(group)}`).values()].flatMap(related => related.length >= MIN_MERGED_GROUPS ? [related] : related.map(group => [group]))
     .sort((a, b) => byUrgency(a[0], b[0]));
 }
 
 /** @param {any[]} related */
 function attentionItem(related) {
   const [first] = related;
-  const symbol = html`<span class="state ${first.state}">${stateOf(first.state).symbol}</span>`;
+  const symbol = html`<span class="state ${colour(first)}">${stateOf(first.state).symbol}</span>`;
   const [worst] = first.problems;
   const more = first.problems.length > 1 ? html` <a class="muted" href=${pathOf(first)}>and ${first.problems.length - 1} more</a>` : nothing;
   const [site] = first.health.unreachableSites;
@@ -112,13 +112,13 @@ const linkCell = siteGroups => event => {
 /** One cell per group, grouped by site. Keyboard and screen reader users have the table instead. @param {any[]} groups */
 const map = groups => [...Map.groupBy(groups, group => group.site)].sort(([a], [b]) => a < b ? -1 : 1).map(([site, siteGroups]) => html`<section class="site">
   <h3>${site ? html`<a href=${sitePath(site)}>${site}</a>` : 'not adopted'} ${siteGroups.length}</h3>
-  <div class="map" aria-hidden="true" @pointermove=${linkCell(siteGroups)} @pointerdown=${linkCell(siteGroups)}>${siteGroups.map(group => group.state === 'ok' ? HEALTHY_CELL : html`<a class=${group.state}>${stateOf(group.state).symbol}</a>`)}</div></section>`);
+  <div class="map" aria-hidden="true" @pointermove=${linkCell(siteGroups)} @pointerdown=${linkCell(siteGroups)}>${siteGroups.map(group => colour(group) === 'ok' ? HEALTHY_CELL : html`<a class=${colour(group)}>${stateOf(group.state).symbol}</a>`)}</div></section>`);
 const HEALTHY_CELL = html`<a></a>`;
 
 /** @param {any} group @param {number} index @param {number} nowMillis */
 const row = (group, index, nowMillis) => html`<div class="row" role="row" aria-rowindex=${index + 2}>
   <span role="cell"><a href=${pathOf(group)}>${group.name}</a>${group.cluster ? html` <span class="muted">${group.cluster}</span>` : nothing}</span>
-  <span role="cell" class="state ${group.state}">${stateOf(group.state).symbol} ${group.state === 'ok' ? 'healthy' : group.state}</span>
+  <span role="cell" class="state ${colour(group)}">${stateOf(group.state).symbol} ${colour(group) !== group.state ? 'critical' : group.state === 'ok' ? 'healthy' : group.state}</span>
   ${[group.engine, group.primary, group.site, group.primaryAddress, group.epoch, `${group.health.healthyMembers}/${group.health.members}`, duration(group.health.maxLagMillis), group.dns,
     group.lastSuccessfulSwitch ? ago(group.lastSuccessfulSwitch.timestampMillis, nowMillis) : 'never'].map(cell => html`<span role="cell">${cell}</span>`)}</div>`;
 

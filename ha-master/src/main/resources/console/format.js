@@ -76,7 +76,7 @@ export function timestamp(ms, precision = 'time') {
 }
 
 /** Maps each severity, worst first, to the state that provides its colour. */
-const SEVERITIES = {critical: 'down', warning: 'degraded', info: ''};
+const SEVERITIES = {critical: 'down', warning: 'degraded', info: '', acknowledged: ''};
 
 /** @param {any} a @param {any} b */
 export const worstFirst = (a, b) => Object.keys(SEVERITIES).indexOf(a.severity) - Object.keys(SEVERITIES).indexOf(b.severity);
@@ -85,10 +85,21 @@ export const worstFirst = (a, b) => Object.keys(SEVERITIES).indexOf(a.severity) 
 export const problem = ({code, severity, subject, message, remedy}) => html`<span class="message"><b class="state ${SEVERITIES[severity]}">${severity}</b>
   <code title="hactl explain ${code}">${code}</code> ${subject && `${subject}: `}${message}</span> ${remedy ? html`<span class="remedy">${remedy}</span>` : nothing}`;
 
-/** @param {any[]} all @param {(problem: any) => any} [action] returns a problem's button */
-export const problems = (all, action) => all.length
-  ? html`<ul class="problems">${all.map(item => html`<li>${problem(item)}${action?.(item)}</li>`)}</ul>`
-  : nothing;
+/** Lists problems; those that differ only in their subject share a line. @param {any[]} all @param {(problem: any) => any} [action] returns a problem's button */
+const folded = (all, action) => html`<ul class="problems">${[...Map.groupBy(all, item => [item.severity, item.code, item.message, item.remedy].join()).values()].map(same =>
+  html`<li>${problem({...same[0], subject: same.map(item => item.subject).join(', ')})}${action?.(same[0])}</li>`)}</ul>`;
+
+/** Acknowledged warnings are collapsed. @param {any[]} all @param {(problem: any) => any} [action] */
+export function problems(all, action) {
+  const {true: accepted, false: open} = Object.groupBy(all, item => item.severity === 'acknowledged');
+  return html`${open ? folded(open, action) : nothing}${accepted ? html`<details class="acknowledged"><summary>${count(accepted.length, 'acknowledged warning')}</summary>${folded(accepted)}</details>` : nothing}`;
+}
+
+/** @param {any} group */
+export const isCritical = group => group.problems[0]?.severity === 'critical';
+
+/** The class that colours a group. A critical problem is red even while the group accepts writes. @param {any} group */
+export const colour = group => isCritical(group) && ['ok', 'degraded'].includes(group.state) ? 'down' : group.state;
 
 /** @param {string} name @param {...(string | number)} segments */
 export const groupPath = (name, ...segments) => ['/console/groups', encodeURIComponent(name), ...segments].join('/');

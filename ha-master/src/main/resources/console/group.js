@@ -6,13 +6,15 @@ import {isStale, stalePrefix} from './page.js';
 import {chart} from './charts.js';
 import {groupRecords} from './dns.js';
 import {links, position} from './share.js';
-import {ago, count, duration, groupLink, groupPath, isNarrow, outageText, outageTotal, placeholder, problems, stateOf, table, timestamp, transition} from './format.js';
+import {ago, colour, count, duration, groupLink, groupPath, isNarrow, outageText, outageTotal, placeholder, problems, stateOf, table, timestamp, transition} from './format.js';
 
 const COLUMN_WIDTH = 250;
 const BOX_WIDTH = 220;
 const BOX_HEIGHT = 64;
 const ROW_HEIGHT = 88;
 const REPLICAS_TOP = 156;
+const MAX_COLUMNS = 5;
+const SITE_PADDING = 24;
 
 const SYMBOLS = {ok: '', degraded: '▲ ', down: '✕ '};
 
@@ -25,28 +27,35 @@ function describe(member) {
   return member.healthy ? `${member.writes.ackRole === 'sync' ? 'sync ' : ''}${member.role}, ${duration(member.replication.lagMillis)} behind` : `${member.role}, ${member.state}`;
 }
 
-/** One column per site, with the primary on top. A line connects each source to its replicas. @param {any[]} members */
+/** The sites side by side, with the primary on top. A line connects each source to its replicas. @param {any[]} members */
 function topology(members) {
   // A phone shows only one and a half columns, so the primary's site comes first.
   const primaries = isNarrow() ? members.filter(member => member.role === 'primary') : [];
-  const sites = [...new Set([...primaries.map(member => member.site), ...members.map(member => member.site).sort()])];
-  const boxes = sites.flatMap((site, column) => {
-    let row = 0;
-    return members.filter(member => member.site === site).map(member => ({
-      member, x: column * COLUMN_WIDTH + 15, y: member.role === 'primary' ? 36 : REPLICAS_TOP + row++ * ROW_HEIGHT}));
+  const names = [...new Set([...primaries.map(member => member.site), ...members.map(member => member.site).sort()])];
+  const boxes = [];
+  let width = 0;
+  const sites = names.map(name => {
+    const all = members.filter(member => member.site === name);
+    const replicas = all.filter(member => member.role !== 'primary');
+    const columns = Math.max(1, Math.min(replicas.length, isNarrow() ? 1 : Math.floor(MAX_COLUMNS / names.length)));
+    const site = {name, x: width + 1, width: (columns - 1) * COLUMN_WIDTH + BOX_WIDTH + 2 * SITE_PADDING};
+    for (const member of all) {
+      const i = replicas.indexOf(member);
+      boxes.push({member, x: site.x + SITE_PADDING + (i < 0 ? (columns - 1) / 2 : i % columns) * COLUMN_WIDTH, y: i < 0 ? 36 : REPLICAS_TOP + Math.floor(i / columns) * ROW_HEIGHT});
+    }
+    width += site.width + 6;
+    return site;
   });
-  const height = Math.max(...boxes.map(box => box.y)) + BOX_HEIGHT + 16;
+  const height = Math.max(...boxes.map(box => box.y)) + BOX_HEIGHT + 24;
   const link = ({member, x, y}) => {
     const from = boxes.find(box => box.member.name === member.replication.source || box.member.address === member.replication.source);
     if (!from || from.member === member) return nothing;
-    const [fromX, fromY] = [from.x + BOX_WIDTH / 2, from.y + BOX_HEIGHT];
-    // Route the line around any member above this one.
-    const side = x - 7;
-    const route = y > REPLICAS_TOP ? `${side} ${REPLICAS_TOP - 40}, ${side} ${REPLICAS_TOP - 10} V ${y + BOX_HEIGHT / 2} H ${x}` : `${x + BOX_WIDTH / 2} ${y - 36}, ${x + BOX_WIDTH / 2} ${y}`;
-    return svg`<path class="link ${member.replication.receiving ? '' : 'broken'}" d="M${fromX} ${fromY} C ${fromX} ${fromY + 34}, ${route}"/>`;
+    // Only the first row is reached from above. The other lines pass between the boxes.
+    const route = y === REPLICAS_TOP && from.y < y ? `V ${y - 28} H ${x + BOX_WIDTH / 2} V ${y}` : `v ${from.y < REPLICAS_TOP ? 28 : 12} H ${x - SITE_PADDING / 2} V ${y + BOX_HEIGHT / 2} H ${x}`;
+    return svg`<path class="link ${member.replication.receiving ? '' : 'broken'}" d="M${from.x + BOX_WIDTH / 2} ${from.y + BOX_HEIGHT} ${route}"/>`;
   };
-  return html`<svg class="topology" viewBox="0 0 ${sites.length * COLUMN_WIDTH} ${height}" width=${sites.length * COLUMN_WIDTH} role="img" aria-label="Replication topology; the members table has the same information">
-    ${sites.map((site, i) => svg`<rect class="site-area" x=${i * COLUMN_WIDTH + 3} y="2" width=${COLUMN_WIDTH - 6} height=${height - 4} rx="6"/><text class="small" x=${i * COLUMN_WIDTH + 15} y="23">${site || 'no site'}</text>`)}
+  return html`<svg class="topology" viewBox="0 0 ${width} ${height}" width=${width} role="img" aria-label="Replication topology; the members table has the same information">
+    ${sites.map(site => svg`<rect class="site-area" x=${site.x} y="2" width=${site.width} height=${height - 4} rx="6"/><text class="small" x=${site.x + SITE_PADDING} y="23">${site.name || 'no site'}</text>`)}
     ${boxes.map(link)}
     ${boxes.map(({member, x, y}) => svg`<g class="member ${healthOf(member)} ${member.role}" transform="translate(${x} ${y})">
       <rect width=${BOX_WIDTH} height=${BOX_HEIGHT} rx="5"/><text x="11" y="21" class="name">${SYMBOLS[healthOf(member)]}${member.name}</text>
@@ -114,7 +123,8 @@ function heading({name, state, members, problems, pause}) {
   // The other states are defined by writability.
   const writable = ['switching', 'not-adopted', 'observed'].includes(state) ? members.some(member => member.state === 'running' && member.writes.writable) : state !== 'down';
   const writes = writable ? (isStale() ? 'accepted' : 'accepts') : ['not-adopted', 'observed'].includes(state) ? 'is not known to accept' : `${isStale() ? 'did' : 'does'} not accept`;
-  const condition = {ok: 'healthy', switching: 'switching', 'not-adopted': 'not adopted', observed: 'only observed', degraded: count(problems.filter(({severity}) => severity !== 'info').length, 'problem')}[state];
+  const open = problems.filter(({severity}) => ['critical', 'warning'].includes(severity)).length;
+  const condition = {ok: open ? count(open, 'problem') : 'healthy', switching: 'switching', 'not-adopted': 'not adopted', observed: 'only observed', degraded: count(open, 'problem')}[state];
   return [`${name} ${writes} writes`, condition, pause && 'paused'].filter(Boolean).join(' · ');
 }
 
@@ -131,9 +141,9 @@ function virtualIps(all) {
     : nothing;
 }
 
-/** @param {{data: any, error: string | null}} history */
-const charts = history => history.data
-  ? html`<div class="columns">${chart('Replication lag', history.data, 'lagMillis')}${chart('Commit wait', history.data, 'commitWaitMillis')}</div>`
+/** @param {{data: any, error: string | null}} history @param {boolean} commitsWait false if the engine's commits never wait */
+const charts = (history, commitsWait) => history.data
+  ? html`<div class="columns">${chart('Replication lag', history.data, 'lagMillis')}${commitsWait ? chart('Commit wait', history.data, 'commitWaitMillis') : nothing}</div>`
   : placeholder(history, 'the history');
 
 /** @param {string} name */
@@ -148,14 +158,14 @@ export function group(name) {
   const nowMillis = fleetStatus().data?.timestampMillis ?? Date.now();
   const lastSwitch = why?.lastSuccessfulSwitch;
   return html`
-    <h1 class=${view.state}>${stalePrefix()}${stateOf(view.state).symbol} ${heading(view)} <small>${view.engine}, epoch ${view.epoch}${view.settings ? `, ${view.settings.policy.durability}` : ''}</small></h1>
+    <h1 class=${colour(view)}>${stalePrefix()}${stateOf(view.state).symbol} ${heading(view)} <small>${view.engine}, epoch ${view.epoch}${view.settings ? `, ${view.settings.policy.durability}` : ''}</small></h1>
     ${view.phaseDetail ? html`<p class="summary"><a href=${groupPath(name, 'switches', view.epoch)}>Switching for ${duration(view.phaseMillis)}</a>: ${view.phaseDetail}</p>` : nothing}
     ${view.scheduled ? html`<p class="summary">A switchover is scheduled for ${timestamp(view.scheduled.scheduledAtMillis, 'day')} UTC by ${view.scheduled.actor}: ${view.scheduled.reason}</p>` : nothing}
     ${problems(view.problems, item => remedyButton(item, view.epoch))}
     ${view.epoch ? actions(view) : view.registration ? html`<p class="actions">${button('delete-group', {group: name})}</p>` : nothing}
     ${view.members.length ? html`<div class="scroll" tabindex="0" role="region" aria-label="Topology">${topology(view.members)}</div>` : nothing}
     ${members(view)}
-    ${view.epoch ? charts(poll(`${path}/history`, 10_000)) : nothing}
+    ${view.epoch ? charts(poll(`${path}/history`, 10_000), ['mysql', 'mariadb'].includes(view.engine)) : nothing}
     ${guarantees(why?.guarantees)}
     <div class="columns">
       <section>${switches(name, log)}

@@ -55,7 +55,7 @@ export function reports() {
     ${sites.length > 1 ? availability('Sites', sites, name => name) : nothing}
     ${worst.length ? availability('Groups, worst first', worst.slice(0, MAX_ROWS), groupLink) : nothing}${omittedRows(worst.length, 'see the CSV')}
     ${outages.length ? html`<h2>Write outages</h2>${table('Outages', ['Start (UTC)', 'Group', ...OUTAGE_HEADERS, 'Switch', 'Actor', '~Reason'], outages.slice(0, MAX_ROWS).map(entry => [
-      timestamp(entry.outage.startedAtMillis, 'day'), entry.group, ...outageCells(entry), html`<a href=${groupPath(entry.group, 'switches', entry.epoch)}>${transition(entry)}</a>${entry.ended ? '' : ', ongoing'}`, entry.actor, entry.cause]), true)}` : nothing}
+      timestamp(entry.outage.startedAtMillis, 'day'), entry.group, ...outageCells(entry), html`${entry.epoch ? html`<a href=${groupPath(entry.group, 'switches', entry.epoch)}>${transition(entry)}</a>` : 'none'}${entry.ended ? '' : ', ongoing'}`, entry.actor, entry.cause]), true)}` : nothing}
     ${omittedRows(outages.length, 'hactl report')}
     ${capacity.length ? capacityTable(capacity) : nothing}
     ${phases.length ? html`<h2>Switch duration by phase</h2>${table('Phases', ['Phase', '#Switches', '#Median', '#Longest'],

@@ -56,6 +56,7 @@ class ConsoleIT {
                 cluster.masters().transferLeadership(leader, TIMEOUT);
                 browser.await(".masters .leader", leader);
                 verifyFormats(browser);
+                verifyProblemsAreFolded(browser);
                 browser.press("g", "f");
                 browser.await("h1", "The group accepts writes");
 
@@ -115,6 +116,14 @@ class ConsoleIT {
     private static void verifyDeadMemberShowsInGroupAndSite(Browser browser, TestCluster cluster, String deadMember)
             throws Exception {
         browser.await("tr", "\u2715 dead");
+        assertThat(browser.run("""
+        const table = document.querySelector('[aria-label=Members]');
+        table.style.width = '600px';
+        const visible = table.querySelector('.menu summary').getBoundingClientRect().right <= table.getBoundingClientRect().right + 1;
+        table.style.width = '';
+        return visible"""))
+                .as("the actions of a table that is too wide are visible")
+                .isEqualTo(true);
         browser.await(".problems", "warning SERVER_DOWN " + deadMember + ": ");
         assertThat(cells(browser, "Members", "Lag", deadMember))
                 .as("the lag of a dead member")
@@ -158,6 +167,16 @@ class ConsoleIT {
           render(chart('Lag', {fromMillis: 0, toMillis: 3_600_000, stepMillis: 10_000, samples}, 'lagMillis'), element);
           return element.querySelector('.series').getAttribute('d').split('M').length - 1;
         })""")).as("the segments of a chart with two gaps").isEqualTo(3L);
+    }
+
+    private static void verifyProblemsAreFolded(Browser browser) {
+        assertThat(browser.run("""
+        return Promise.all([import('/console/format.js'), import('/console/lit-html.js')]).then(([{colour, problems}, {render}]) => {
+          const all = [['critical', 'a'], ['warning', 'a'], ['warning', 'b'], ['acknowledged', 'c']].map(([severity, subject]) => ({severity, subject, code: 'X', message: 'M.'}));
+          const element = document.createElement('div');
+          render(problems(all), element);
+          return [colour({state: 'degraded', problems: all}), ...[...element.querySelectorAll(':scope > ul > li, summary')].map(item => item.textContent.replace(/\\s+/g, ' ').trim())].join('|');
+        })""")).isEqualTo("down|critical X a: M.|warning X a, b: M.|1 acknowledged warning");
     }
 
     /** One column of a table, for the rows that start with the prefix. */
