@@ -142,7 +142,7 @@ groups:
           description: "A replica must apply its backlog before it is promoted, so lag prolongs a failover. Check its load and its long-running transactions."
           runbook_url: '{{ range query "arbiter:runbook:info" }}{{ .Labels.url }}{{ end }}#replication_lag_high'
       - alert: ArbiterAgentProblems
-        expr: max by (group, member, code) (ha_agent_problems{severity!="info"}) > 0 unless on (group, member) ha_member_downtime == 1
+        expr: max by (group, member, code) ((ha_agent_problems{severity="warning"} unless on (group, code) ha_problems{severity="acknowledged"}) or ha_agent_problems{severity="critical"}) > 0 unless on (group, member) ha_member_downtime == 1
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -206,7 +206,7 @@ groups:
           description: "The disk is full, or the file's permissions are wrong. The newest entries are retained, and written once the file is writable again. 'hactl status' names the file."
           runbook_url: '{{ range query "arbiter:runbook:info" }}{{ .Labels.url }}{{ end }}#audit_log_unwritable'
       - alert: ArbiterBackupFailing
-        expr: max by (code) (ha_problems{code=~"BACKUP_FAILED|BACKUP_OVERDUE"}) > 0
+        expr: max by (code) (ha_problems{severity!="acknowledged", code=~"BACKUP_FAILED|BACKUP_OVERDUE"}) > 0
         for: 3m
         labels: {severity: warning}
         annotations:
@@ -214,7 +214,7 @@ groups:
           description: "'hactl status' names the master and the cause."
           runbook_url: '{{ range query "arbiter:runbook:info" }}{{ .Labels.url }}{{ end }}#backup_failed'
       - alert: ArbiterReportFailing
-        expr: max(ha_problems{code="REPORT_DELIVERY_FAILED"}) > 0
+        expr: max(ha_problems{severity!="acknowledged", code="REPORT_DELIVERY_FAILED"}) > 0
         for: 15m
         labels: {severity: warning}
         annotations:

@@ -477,6 +477,8 @@ tests:
     interval: 10s
     input_series:
       - {series: 'ha_agent_problems{group="shop", member="b", code="MYISAM_TABLE", severity="info"}', values: '1x30'}
+      - {series: 'ha_agent_problems{group="shop", member="b", code="SOURCE_NOT_VERIFIED", severity="warning"}', values: '1x30'}
+      - {series: 'ha_problems{group="shop", code="SOURCE_NOT_VERIFIED", severity="acknowledged"}', values: '2x30'}
     alert_rule_test:
       - eval_time: 4m
         alertname: ArbiterAgentProblems
