@@ -180,3 +180,18 @@ tests:
         eval_time: 40s
         exp_samples:
           - {labels: '{alertname="ArbiterSplitBrain"}', value: 1}
+  - name: critical problems alert if only the leader considers the group unwritable, as after a restore
+    interval: 5s
+    input_series:
+      - {series: 'up{job="ha-master", instance="m1"}', values: '1x24'}
+      - {series: 'ha_master_leader{job="ha-master", instance="m1"}', values: '1x24'}
+      - {series: 'ha_group_writable{group="shop", instance="m1"}', values: '1x4 0x19'}
+      - {series: 'ha_server_serves_writes{group="shop", member="a", instance="shop-a"}', values: '1x24'}
+      - {series: 'ha_problems{group="shop", code="SPLIT_BRAIN", severity="critical"}', values: '_x5 1x19'}
+      - {series: 'ha_problems{group="shop", code="LOG_BEHIND_AGENTS", severity="critical"}', values: '_x5 1x19'}
+    promql_expr_test:
+      - expr: count by (alertname, code) (ALERTS{alertstate="firing"})
+        eval_time: 110s
+        exp_samples:
+          - {labels: '{alertname="ArbiterCriticalProblem", code="SPLIT_BRAIN"}', value: 1}
+          - {labels: '{alertname="ArbiterAtRisk", code="LOG_BEHIND_AGENTS"}', value: 1}

@@ -149,9 +149,9 @@ groups:
           summary: "Member {{ $labels.member }} of {{ $labels.group }} reports {{ $labels.code }}"
           description: "Run 'hactl status' for the message and 'hactl explain {{ $labels.code }}' for the fix."
           runbook_url: '{{ range query "arbiter:runbook:info" }}{{ .Labels.url }}{{ end }}#troubleshooting'
-      # With these problems, clients lose data or service now.
+      # With these problems, clients lose data or service now. This alert and the next yield to the exact condition of ArbiterGroupWithoutPrimary.
       - alert: ArbiterCriticalProblem
-        expr: max by (group, code) (ha_problems{severity="critical", code=~"SPLIT_BRAIN|PRIMARY_ROLLED_BACK|MEMBER_ADDRESS_CHANGED|ENDPOINT_NO_LEADER"}) > 0 unless on (group) ha_group_writable == 0
+        expr: max by (group, code) (ha_problems{severity="critical", code=~"SPLIT_BRAIN|PRIMARY_ROLLED_BACK|MEMBER_ADDRESS_CHANGED|ENDPOINT_NO_LEADER"}) > 0 unless on (group) max by (group) (ha_group_writable or ha_server_serves_writes) == 0
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -160,7 +160,7 @@ groups:
           runbook_url: '{{ range query "arbiter:runbook:info" }}{{ .Labels.url }}{{ end }}#troubleshooting'
       # The other critical problems of hactl status. FAILOVER_PAUSED is deliberate, and the other excluded codes have their own alerts.
       - alert: ArbiterAtRisk
-        expr: max by (group, code) (ha_problems{severity="critical", code!~"SPLIT_BRAIN|PRIMARY_ROLLED_BACK|MEMBER_ADDRESS_CHANGED|ENDPOINT_NO_LEADER|FAILOVER_PAUSED|GROUP_NOT_ADOPTED|MASS_FAILURE_SUSPECTED|NO_LEADER|TOO_FEW_REPLICAS|NO_ELIGIBLE_CANDIDATE|SEMI_SYNC_NOT_ACTIVE"}) > 0 unless on (group) ha_group_writable == 0
+        expr: max by (group, code) (ha_problems{severity="critical", code!~"SPLIT_BRAIN|PRIMARY_ROLLED_BACK|MEMBER_ADDRESS_CHANGED|ENDPOINT_NO_LEADER|FAILOVER_PAUSED|GROUP_NOT_ADOPTED|MASS_FAILURE_SUSPECTED|NO_LEADER|TOO_FEW_REPLICAS|NO_ELIGIBLE_CANDIDATE|SEMI_SYNC_NOT_ACTIVE"}) > 0 unless on (group) max by (group) (ha_group_writable or ha_server_serves_writes) == 0
         for: 1m
         labels: {severity: warning}
         annotations:
