@@ -28,6 +28,9 @@ scrape_configs:
   # A job of its own, so that the token is never sent to a database host.
   - job_name: ha-agent
     http_sd_configs: *masters
+    # Far above what an agent exports, so that one host cannot exhaust Prometheus' memory.
+    sample_limit: 1000
+    body_size_limit: 1MB
     relabel_configs:
       - {source_labels: [job], regex: ha-agent, action: keep}
     # An agent can pose neither as a master nor as another member: the masters' labels replace its own.

@@ -60,6 +60,13 @@ class AgentMetricsPageTest {
                 .allMatch(row -> row.name().matches(kept.group(1)));
     }
 
+    @Test
+    void sampleLimitsAgentScrapes() {
+        assertThat(Path.of("../conf/prometheus/prometheus.yml"))
+                .content()
+                .containsSubsequence("job_name: ha-agent", "sample_limit: ", "body_size_limit: ");
+    }
+
     private static List<Sample> problems(AgentNode node) {
         return new AgentMetrics(node)
                 .collect().stream()
