@@ -3,6 +3,7 @@ package org.haarbiter.dns.client;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Function;
@@ -22,7 +23,7 @@ import org.xbill.DNS.Type;
  * @param state the state shown to the operator
  * @param detail a message; empty if the records match
  * @param differences the differences, per name
- * @param published the published epoch; null if the epoch query had no usable reply
+ * @param published the published epoch; null if the read failed, or the epoch record is invalid
  * @param failedReply the reply that made the read fail; null if there was none
  */
 public record RecordComparison(
@@ -65,6 +66,34 @@ public record RecordComparison(
         VerificationResult.State state =
                 differences.isEmpty() ? VerificationResult.State.MATCHES : VerificationResult.State.DIFFERS;
         return new RecordComparison(state, VerificationResult.describe(differences), differences, published, null);
+    }
+
+    /**
+     * This failed read, as one that differs if any of its usable answers does: clients get those answers too. The published state stays
+     * unknown, so that no update relies on an incomplete read.
+     */
+    RecordComparison withUsableAnswers(GroupRecords desired, Map<RecordKey, List<Record>> answers) {
+        List<Difference> found = new ArrayList<>();
+        List<Record> epochRecords = answers.get(new RecordKey(desired.epochName(), Type.TXT));
+        if (epochRecords != null) {
+            published(epochRecords, desired, Set.of(), found);
+        }
+        for (AddressRecords name : desired.names()) {
+            for (int type : GroupRecords.addressTypes()) {
+                List<Record> records = answers.get(new RecordKey(name.name(), type));
+                if (records != null) {
+                    compare(records, name, type, found);
+                }
+            }
+        }
+        return found.isEmpty()
+                ? this
+                : new RecordComparison(
+                        VerificationResult.State.DIFFERS,
+                        VerificationResult.describe(found) + "; " + detail,
+                        found,
+                        null,
+                        failedReply);
     }
 
     private static @Nullable PublishedState published(

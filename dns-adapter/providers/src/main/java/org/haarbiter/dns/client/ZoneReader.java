@@ -117,17 +117,21 @@ public final class ZoneReader {
 
     private static RecordComparison compare(GroupRecords desired, List<SignedRequest> queries, List<DnsReply> replies) {
         Map<RecordKey, List<Record>> answers = new HashMap<>();
+        RecordComparison failure = null;
         for (int i = 0; i < replies.size(); i++) {
             Record question = queries.get(i).message().getQuestion();
             String reason = unusableReason(replies.get(i), question);
-            if (reason != null) {
-                return RecordComparison.failedReply(reason, replies.get(i));
+            if (reason == null) {
+                answers.put(
+                        new RecordKey(question.getName(), question.getType()),
+                        answerRecords(replies.get(i), question.getName()));
+            } else if (failure == null) {
+                failure = RecordComparison.failedReply(reason, replies.get(i));
             }
-            answers.put(
-                    new RecordKey(question.getName(), question.getType()),
-                    answerRecords(replies.get(i), question.getName()));
         }
-        return RecordComparison.of(desired, key -> answers.getOrDefault(key, List.of()));
+        return failure == null
+                ? RecordComparison.of(desired, key -> answers.getOrDefault(key, List.of()))
+                : failure.withUsableAnswers(desired, answers);
     }
 
     /** Returns why a reply is unusable, or null if it is usable. */

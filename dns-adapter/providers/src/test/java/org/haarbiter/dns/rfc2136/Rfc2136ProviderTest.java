@@ -29,6 +29,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.xbill.DNS.AAAARecord;
+import org.xbill.DNS.ARecord;
 import org.xbill.DNS.CNAMERecord;
 import org.xbill.DNS.DClass;
 import org.xbill.DNS.Flags;
@@ -653,6 +654,21 @@ class Rfc2136ProviderTest {
             assertThat(outcome.detail()).contains(expectedText);
             assertThat(provider.readBack(invalid, TIMEOUT).get(0).state()).isEqualTo(VerificationResult.State.DIFFERS);
             assertThat(server.updates()).isEmpty();
+        }
+    }
+
+    @ParameterizedTest
+    @CsvSource({"5, 10.0.0.1, DIFFERS", "4, 10.0.0.2, DIFFERS", "5, 10.0.0.2, UNREACHABLE"})
+    void readBackComparesUsableRepliesIfAnotherFails(String epoch, String address, VerificationResult.State expected)
+            throws IOException {
+        setEpoch(epoch);
+        zone.add(new ARecord(name("orders-rw"), DClass.IN, 1, InetAddress.getByName(address)));
+        try (FakeDnsServer server = new FakeDnsServer(request -> List.of(
+                        request.message().getQuestion().getType() == Type.AAAA
+                                ? replyTo(request, Rcode.SERVFAIL).toWire()
+                                : answerQuery(request)));
+                Rfc2136Provider provider = provider(server.endpoint())) {
+            assertThat(provider.readBack(DESIRED, TIMEOUT).get(0).state()).isEqualTo(expected);
         }
     }
 
