@@ -189,24 +189,25 @@ class CheckCommandTest {
 
     @Test
     void acknowledgedWarningIsOnlyCountedUntilItIsClearedOrCritical() {
-        arbiter.server("orders/db-2").problems = List.of(WARNING);
-        arbiter.server("carts/db-2").problems = List.of(WARNING);
+        Problem standing = Problem.warning(ProblemCode.SERVER_NOT_SUPERVISED, "No restart.", "Change it.");
+        arbiter.server("orders/db-2").problems = List.of(standing);
+        arbiter.server("carts/db-2").problems = List.of(standing);
 
         assertThat(ack("orders").out())
-                .isEqualTo("the warning UNSAFE_SERVER_SETTING is acknowledged for group 'orders'\n");
+                .isEqualTo("the warning SERVER_NOT_SUPERVISED is acknowledged for group 'orders'\n");
         assertThat(hactl("status").out())
-                .contains("warning UNSAFE_SERVER_SETTING carts/db-2: ", "  1 acknowledged: 1 UNSAFE_SERVER_SETTING.")
+                .contains("warning SERVER_NOT_SUPERVISED carts/db-2: ", "  1 acknowledged: 1 SERVER_NOT_SUPERVISED.")
                 .containsPattern("orders +mysql +ok")
                 .doesNotContain("orders/db-2");
         HactlResult check = hactl("check", "orders");
         assertThat(check.code()).isZero();
         assertThat(check.out())
-                .contains("acknowledged UNSAFE_SERVER_SETTING orders/db-2", "Acknowledged by alice@desk: known.")
-                .contains("hactl ack orders --warning UNSAFE_SERVER_SETTING --clear", "0 info, 1 acknowledged.");
+                .contains("acknowledged SERVER_NOT_SUPERVISED orders/db-2", "Acknowledged by alice@desk: known.")
+                .contains("hactl ack orders --warning SERVER_NOT_SUPERVISED --clear", "0 info, 1 acknowledged.");
 
-        arbiter.server("orders/db-2").problems = List.of(WARNING.withSeverity(Severity.CRITICAL));
+        arbiter.server("orders/db-2").problems = List.of(standing.withSeverity(Severity.CRITICAL));
         assertThat(hactl("check", "orders").code()).isEqualTo(ExitCode.CRITICAL);
-        arbiter.server("orders/db-2").problems = List.of(WARNING);
+        arbiter.server("orders/db-2").problems = List.of(standing);
         assertThat(ack("orders", "--clear").code()).isZero();
         assertThat(hactl("check", "orders").code()).isEqualTo(ExitCode.WARNING);
 
@@ -222,13 +223,26 @@ class CheckCommandTest {
         assertThat(ack("missing").err()).contains("no group 'missing'");
         assertThat(hactl("ack", "orders", "--clear", "--reason=x").err()).contains("need --warning");
         assertThat(hactl("ack", "orders", "--warning=NOPE", "--reason=x").err()).contains("no problem code 'NOPE'");
-        assertThat(hactl("ack", "orders", "--warning=SERVER_DOWN", "--reason=x").err())
-                .contains("is a failure");
+    }
+
+    @Test
+    void codeThatCouldHideALaterProblemCannotBeAcknowledged() {
+        for (String code : List.of(
+                "SERVER_DOWN",
+                "UNSAFE_SERVER_SETTING",
+                "AGENT_COMMAND_FAILED",
+                "DNS_PENDING",
+                "BACKUP_FAILED",
+                "TLS_CERTIFICATE_EXPIRING")) {
+            assertThat(hactl("ack", "--fleet", "--warning=" + code, "--reason=x")
+                            .err())
+                    .contains(code + " cannot be acknowledged", "SOURCE_NOT_VERIFIED");
+        }
     }
 
     private HactlResult ack(String... scope) {
         return hactl(
-                Stream.concat(Stream.of("ack", "--warning=UNSAFE_SERVER_SETTING", "--reason=known"), Stream.of(scope))
+                Stream.concat(Stream.of("ack", "--warning=SERVER_NOT_SUPERVISED", "--reason=known"), Stream.of(scope))
                         .toArray(String[]::new));
     }
 }

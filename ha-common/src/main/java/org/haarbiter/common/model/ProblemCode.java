@@ -225,8 +225,32 @@ public enum ProblemCode {
     TOPOLOGY_UNSUPPORTED;
 
     /**
+     * True if an operator may acknowledge the code. An acknowledgement matches by code and never expires, so the code must name one
+     * standing condition: otherwise it would hide another setting, or the next failure. No code of a single master qualifies, because
+     * followers export those without acknowledgements.
+     */
+    public boolean canBeAcknowledged() {
+        return switch (this) {
+            case SOURCE_NOT_VERIFIED,
+                    CONNECTION_NOT_SECURE,
+                    SECURE_FILE_PRIV_UNSET,
+                    REBUILD_TOOL_MISSING,
+                    NO_SWITCHOVER_BEFORE_STOP,
+                    CONNECTION_RESET_UNAVAILABLE,
+                    SERVER_NOT_KILLABLE,
+                    SERVER_NOT_SUPERVISED,
+                    DELAYED_REPLICA,
+                    NO_SYNC_REPLICA_AFTER_FAILOVER,
+                    SHARD_ON_ONE_HOST,
+                    SHARD_IN_ONE_SITE,
+                    DNS_NEGATIVE_TTL_HIGH -> true;
+            default -> false;
+        };
+    }
+
+    /**
      * True if the code means that a process or its replication has stopped working, as opposed to a condition that can stand for months.
-     * A failure comes first among the problems of its severity. It cannot be acknowledged, which would hide the next one.
+     * A failure comes first among the problems of its severity.
      */
     public boolean isFailure() {
         return switch (this) {

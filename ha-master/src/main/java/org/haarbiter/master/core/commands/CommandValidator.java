@@ -124,9 +124,15 @@ public final class CommandValidator {
         if (code == null) {
             return CommandOutcome.rejected("no problem code '" + command.code() + "' (hactl check shows the codes)");
         }
-        if (code.isFailure()) {
-            return CommandOutcome.rejected(code + " is a failure, and an acknowledgement would hide the next one"
-                    + " (for a member under maintenance, start a downtime)");
+        if (!code.canBeAcknowledged()) {
+            List<String> allowed = Stream.of(ProblemCode.values())
+                    .filter(ProblemCode::canBeAcknowledged)
+                    .map(ProblemCode::name)
+                    .sorted()
+                    .toList();
+            return CommandOutcome.rejected(
+                    code + " cannot be acknowledged, because that could hide a later problem (must be one of "
+                            + String.join(", ", allowed) + "; for a member under maintenance, start a downtime)");
         }
         String scope = snapshot.name().isEmpty() ? "the fleet" : "group '" + snapshot.name() + "'";
         if (command.clear() && snapshot.state().acknowledged().find(snapshot.name(), code) == null) {
