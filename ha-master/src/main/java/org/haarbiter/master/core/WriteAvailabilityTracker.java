@@ -172,6 +172,10 @@ final class WriteAvailabilityTracker {
         boolean knowsStart = report.node() == null
                 && report.member().equals(group.history().writerHistory().lastWritable());
         long agentMillis = knowsStart ? report.agentStatus().writableUntilMillis() : 0;
+        if (agentMillis > 0) {
+            // The agent's clock or file may be wrong, and a restarted master has not seen the group serve writes.
+            agentMillis = Math.max(agentMillis, group.history().writerHistory().writableSinceMillis());
+        }
         outages.onDown(
                 group,
                 report,

@@ -645,9 +645,9 @@ public record Group(
         return unfinishedSwitch == null ? "" : unfinishedSwitch.waitingPosition();
     }
 
-    Group withActiveWriter(String member) {
+    Group withActiveWriter(String member, long timestampMillis) {
         return with(builder -> {
-            builder.writerHistory = history.writerHistory().withActiveWriter(member);
+            builder.writerHistory = history.writerHistory().withActiveWriter(member, timestampMillis);
             builder.membership = history.membership().withLeaseGranted();
         });
     }

@@ -123,7 +123,7 @@ public final class MemberEntries {
                             : retainedMaintenance(outdated.maintenance()),
                     new Group.History(
                             ConsecutiveFailovers.NONE,
-                            WriterHistory.ofAdoption(members, initial.primary()),
+                            WriterHistory.ofAdoption(members, initial.primary(), timestampMillis),
                             new MembershipHistory(
                                     groupId == 0 ? Revisions.token(index, timestampMillis) : groupId,
                                     secretId,

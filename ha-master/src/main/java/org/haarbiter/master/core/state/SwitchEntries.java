@@ -484,7 +484,7 @@ public final class SwitchEntries {
             UnfinishedSwitch finished = current.unfinishedSwitch();
             Proof proof = finished == null ? null : finished.proof();
             Group next = current.withPhase(new Phase.Steady())
-                    .withActiveWriter(current.primary())
+                    .withActiveWriter(current.primary(), timestampMillis)
                     .withPendingHooks(
                             current.pendingHooks().withEnded(new PendingHooks.End(index, true, message, proof)))
                     .withUnfinishedSwitch(null);

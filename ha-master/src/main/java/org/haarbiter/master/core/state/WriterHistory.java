@@ -18,12 +18,14 @@ import org.haarbiter.common.model.position.ReplicationProtocol;
  * @param writers the persistent IDs of the servers that may have accepted writes since the group was last known to be
  *     writable, in order. An empty ID means an unknown server; every transaction then counts as confirmed
  * @param lastWritable the member that was last known to be writable; empty if unknown
+ * @param writableSinceMillis when its switch completed or the group was adopted, by a leader's wall clock; only for reports
  * @param leftBehind the members that a switch or the adoption has left behind, by name
  */
-public record WriterHistory(List<String> writers, String lastWritable, SortedMap<String, Divergence> leftBehind) {
+public record WriterHistory(
+        List<String> writers, String lastWritable, long writableSinceMillis, SortedMap<String, Divergence> leftBehind) {
 
     /** A history with unknown writers, in which every transaction counts as confirmed. */
-    public static final WriterHistory UNKNOWN = new WriterHistory(List.of(""), "", Collections.emptySortedMap());
+    public static final WriterHistory UNKNOWN = new WriterHistory(List.of(""), "", 0, Collections.emptySortedMap());
 
     public WriterHistory {
         writers = List.copyOf(writers);
@@ -38,7 +40,7 @@ public record WriterHistory(List<String> writers, String lastWritable, SortedMap
     }
 
     /** The history of a newly adopted group. Out-of-sync members may have diverged long before. */
-    static WriterHistory ofAdoption(SortedMap<String, Member> members, String primary) {
+    static WriterHistory ofAdoption(SortedMap<String, Member> members, String primary, long timestampMillis) {
         TreeMap<String, Divergence> leftBehind = new TreeMap<>();
         String writer = "";
         for (Member member : members.values()) {
@@ -48,15 +50,15 @@ public record WriterHistory(List<String> writers, String lastWritable, SortedMap
                 leftBehind.put(member.name(), new Divergence(true, false, null));
             }
         }
-        return new WriterHistory(List.of(writer), primary, leftBehind);
+        return new WriterHistory(List.of(writer), primary, timestampMillis, leftBehind);
     }
 
     /**
      * The history once the latest writer is known to be writable. No other server has accepted writes since it was
      * selected.
      */
-    WriterHistory withActiveWriter(String member) {
-        return new WriterHistory(newestWriter(), member, leftBehind);
+    WriterHistory withActiveWriter(String member, long timestampMillis) {
+        return new WriterHistory(newestWriter(), member, timestampMillis, leftBehind);
     }
 
     /** The last of the {@link #writers}, if there is one. */
@@ -80,7 +82,7 @@ public record WriterHistory(List<String> writers, String lastWritable, SortedMap
             Divergence before = divergenceOf(member);
             updated.put(member, new Divergence(true, proved.test(member) && before.proved(), before.fork()));
         }
-        return new WriterHistory(all, lastWritable, updated);
+        return new WriterHistory(all, lastWritable, writableSinceMillis, updated);
     }
 
     /**
@@ -111,13 +113,13 @@ public record WriterHistory(List<String> writers, String lastWritable, SortedMap
                     member,
                     divergenceOf(member).withFork(fork == null ? null : fork.withCandidate(writer, target, kind)));
         }
-        return new WriterHistory(writers, lastWritable, updated);
+        return new WriterHistory(writers, lastWritable, writableSinceMillis, updated);
     }
 
     WriterHistory withJoined(String member) {
         TreeMap<String, Divergence> remaining = new TreeMap<>(leftBehind);
         remaining.remove(member);
-        return new WriterHistory(writers, lastWritable, remaining);
+        return new WriterHistory(writers, lastWritable, writableSinceMillis, remaining);
     }
 
     /** True if all writers are known. Transactions from other servers were then not confirmed to any client. */
