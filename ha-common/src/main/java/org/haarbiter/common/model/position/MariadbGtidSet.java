@@ -208,6 +208,17 @@ public final class MariadbGtidSet implements Position {
         return count;
     }
 
+    /** The writes begin after the newest GTID that both have, which is older than the other's newest if they have diverged. */
+    @Override
+    public String describeAheadOf(Position other) {
+        MariadbGtidSet last = minus(other);
+        TreeMap<Long, TreeMap<Long, Long>> shared =
+                new TreeMap<>(intersect(other).newest().sequences);
+        shared.keySet().retainAll(last.sequences.keySet());
+        return (shared.isEmpty() ? "" : "after " + new MariadbGtidSet(shared).abbreviated() + " ") + "up to "
+                + last.abbreviated();
+    }
+
     /** A sequence number also counts the transactions of other servers, which may be interleaved with these. */
     @Override
     public OptionalLong sizeOfDifference() {

@@ -117,6 +117,15 @@ public sealed interface Position permits MysqlGtidSet, MariadbGtidSet, Replicati
         throw new IllegalArgumentException("cannot extend '" + this + "' (must be a GTID set)");
     }
 
+    /**
+     * The result of {@link #minus} for messages, to follow "the writes". It shows where they begin, which that result may not.
+     *
+     * @throws IllegalArgumentException if the other is of a different kind
+     */
+    default String describeAheadOf(Position other) {
+        return minus(other).abbreviated();
+    }
+
     /** Whether the history is empty. */
     boolean isEmpty();
 

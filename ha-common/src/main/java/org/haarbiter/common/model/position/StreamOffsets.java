@@ -72,6 +72,15 @@ public final class StreamOffsets implements Position {
         return count;
     }
 
+    @Override
+    public String describeAheadOf(Position other) {
+        StreamOffsets last = minus(other);
+        TreeMap<String, Long> shared = new TreeMap<>(offsetsOf(other));
+        shared.keySet().retainAll(last.offsets.keySet());
+        return (shared.isEmpty() ? "" : "after " + new StreamOffsets(shared).abbreviated() + " ") + "up to "
+                + last.abbreviated();
+    }
+
     private static TreeMap<String, Long> offsetsOf(Position other) {
         if (!(other instanceof StreamOffsets stream)) {
             throw new IllegalArgumentException("cannot compare a stream position with '" + other + "'");

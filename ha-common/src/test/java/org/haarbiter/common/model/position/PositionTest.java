@@ -181,6 +181,21 @@ class PositionTest {
                 .hasValue(32);
     }
 
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            value = {
+                "MARIADB | 0-1-105 | 0-1-100 | after 0-1-100 up to 0-1-105",
+                "MARIADB | 0-1-100,1-1-7 | 0-1-90,0-2-120,1-1-7 | after 0-1-90 up to 0-1-100",
+                "MARIADB | 0-1-5 | '' | up to 0-1-5",
+                "STREAM | a:9,b:4 | a:5,b:6 | after a:5 up to a:9",
+                "STREAM | a:9 | '' | up to a:9",
+                "REDIS | a1:150 | a1:100 | a1:101-150"
+            })
+    void describedDifferenceShowsWhereItBegins(ReplicationProtocol kind, String left, String right, String text) {
+        assertThat(kind.parse(left).describeAheadOf(kind.parse(right))).isEqualTo(text);
+    }
+
     private static Position redis(String text) {
         return ReplicationProtocol.REDIS.parse(text);
     }

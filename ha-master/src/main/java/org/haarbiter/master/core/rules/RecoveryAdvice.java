@@ -1,7 +1,9 @@
 package org.haarbiter.master.core.rules;
 
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import org.haarbiter.common.model.DurationFormat;
 import org.haarbiter.common.model.ServerState;
@@ -49,21 +51,23 @@ final class RecoveryAdvice {
         ReceivedReport candidate = Objects.requireNonNull(snapshot.reportOf(member));
         List<String> losses = new ArrayList<>();
         List<String> absent = new ArrayList<>();
-        ReceivedReport ahead = null;
+        Map<String, List<String>> membersByWrites = new LinkedHashMap<>();
         for (String other : group.establishedMembers()) {
             ReceivedReport last = snapshot.reportOf(other);
             if (!snapshot.isInState(ServerState.RUNNING, other)) {
                 absent.add(other);
             }
-            if (last != null && isAhead(last, ahead == null ? candidate : ahead)) {
-                ahead = last;
+            if (last != null
+                    && last.report().protocol() == candidate.report().protocol()
+                    && !candidate.received().covers(last.received())) {
+                membersByWrites
+                        .computeIfAbsent(
+                                last.received().describeAheadOf(candidate.received()), writes -> new ArrayList<>())
+                        .add(other);
             }
         }
-        if (ahead != null) {
-            losses.add(
-                    "the writes " + ahead.received().minus(candidate.received()).abbreviated() + " that "
-                            + ahead.report().member() + " has reported");
-        }
+        membersByWrites.forEach((writes, members) -> losses.add("the writes " + writes + " that "
+                + String.join(" and ", members) + (members.size() == 1 ? " has" : " have") + " reported"));
         long lostMillis = candidate.report().data().lostMillis();
         if (!candidate.data().isComplete() && lostMillis > 0) {
             losses.add("the last " + DurationFormat.format(lostMillis) + " of writes before the restart of " + member);
