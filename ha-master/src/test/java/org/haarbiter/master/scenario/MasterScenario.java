@@ -348,6 +348,12 @@ final class MasterScenario {
                                 "ann",
                                 "after a restore"));
             case "truncation" -> printTruncation(line.argument(0, "member"));
+            case "default-rebuild" ->
+                print("default rebuild policy: "
+                        + Objects.requireNonNull(leader)
+                                .snapshot(GROUP, nanos(), 0)
+                                .defaultPolicy()
+                                .rebuild());
             case "targets" ->
                 Objects.requireNonNull(leader)
                         .metricsAddresses(GROUP, nanos())

@@ -209,13 +209,21 @@ public record GroupSnapshot(
                 reports.values().stream().map(member -> member.report().site()));
     }
 
-    /** The policy that the masters' settings would give the adopted group now. It does not depend on which members are reachable. */
+    /**
+     * The policy that the masters' settings would give the adopted group now. It does not depend on which members are reachable. A rebuild
+     * erases data, so manual rebuilds stay manual unless those settings name the policy.
+     */
     public Policy defaultPolicy() {
         ReplicationProtocol kind = adopted().protocol();
+        Policy policy = settings.policies().of(kind);
+        boolean namesRebuild = kind.gtidBased() && settings.policies().namesRebuild();
+        if (!namesRebuild && adopted().policy().rebuild() == RebuildPolicy.MANUAL) {
+            return policy.withRebuild(RebuildPolicy.MANUAL);
+        }
         return withRebuildDefault(
-                settings.policies().of(kind),
+                policy,
                 kind,
-                settings.policies().namesRebuild(),
+                namesRebuild,
                 adopted().members().values().stream().map(Member::site));
     }
 
