@@ -6,6 +6,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeSet;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.haarbiter.cli.CliException;
 import org.haarbiter.cli.ExitCode;
@@ -43,7 +44,7 @@ final class GroupApplyCommand extends ArbiterCommand {
      * The result for all files.
      *
      * @param groups the result of each group, by name
-     * @param errors the errors in the files that are outside any group
+     * @param errors the errors in the files that are outside any group, and any error that stopped the command
      * @param applied false for a dry run
      */
     record Outcome(List<GroupOutcome> groups, List<String> errors, boolean applied) {}
@@ -103,55 +104,79 @@ final class GroupApplyCommand extends ArbiterCommand {
         TreeSet<String> names = new TreeSet<>(contents.valid().keySet());
         names.addAll(contents.invalid().keySet());
         List<GroupOutcome> groups = new ArrayList<>();
-        for (String name : names) {
-            GroupSettings desired = contents.valid().get(name);
-            GroupOutcome outcome = desired == null
-                    ? new GroupOutcome(
-                            name,
-                            List.of(),
-                            String.join("\n", contents.invalid().getOrDefault(name, List.of())))
-                    : applyGroup(client, name, desired, reasonText);
+        Consumer<GroupOutcome> results = outcome -> {
             groups.add(outcome);
             if (!hactl().isMachineOutput()) {
                 print(outcome);
             }
+        };
+        List<String> errors = new ArrayList<>(contents.fileErrors());
+        for (String name : names) {
+            GroupSettings desired = contents.valid().get(name);
+            if (desired == null) {
+                results.accept(new GroupOutcome(
+                        name, List.of(), String.join("\n", contents.invalid().getOrDefault(name, List.of()))));
+                continue;
+            }
+            try {
+                applyGroup(client, name, desired, reasonText, results);
+            } catch (CliException e) {
+                if (groups.isEmpty()) {
+                    throw e;
+                }
+                errors.add("stopped at group " + name + ", and skipped all later groups: " + e.getMessage());
+                printResult(groups, errors);
+                // Without the API's response, which would be printed as a second document.
+                throw new CliException(e.exitCode(), String.valueOf(e.getMessage()));
+            }
         }
-        if (hactl().isMachineOutput()) {
-            hactl().print(AdminClient.toJson(new Outcome(groups, contents.fileErrors(), !dryRun)));
-        } else {
-            contents.fileErrors()
-                    .forEach(error -> out().println("! " + hactl().printer().problem(error)));
-            printSummary(groups, contents.fileErrors().size());
-        }
-        boolean complete = contents.fileErrors().isEmpty()
+        printResult(groups, errors);
+        boolean complete = errors.isEmpty()
                 && groups.stream().allMatch(group -> group.rejected().isEmpty());
         return complete ? ExitCode.OK : ExitCode.REJECTED;
     }
 
-    /** Throws only for an error that the other groups would have as well, such as a missing leader or role. */
-    private GroupOutcome applyGroup(AdminClient client, String name, GroupSettings desired, String reasonText)
+    private void printResult(List<GroupOutcome> groups, List<String> errors) throws CliException {
+        if (hactl().isMachineOutput()) {
+            hactl().print(AdminClient.toJson(new Outcome(groups, errors, !dryRun)));
+        } else {
+            errors.forEach(error -> out().println("! " + hactl().printer().problem(error)));
+            printSummary(groups, errors.size());
+        }
+    }
+
+    /**
+     * Throws only for an error that the other groups would have as well, such as a missing leader or role. If changes were being sent, it
+     * reports them first.
+     */
+    private void applyGroup(
+            AdminClient client, String name, GroupSettings desired, String reasonText, Consumer<GroupOutcome> results)
             throws CliException {
         List<GroupDiff.Line> changes = List.of();
+        String rejected;
         try {
             GroupView group = fetchGroup(client, name);
             GroupSettings current = group.settings();
             PolicyPatch defaults = group.defaultPolicy();
             if (current == null || defaults == null) {
-                return new GroupOutcome(
-                        name,
-                        changes,
-                        "the group is not adopted yet (hactl group show " + name
-                                + " shows what adoption is waiting for)");
+                rejected = "the group is not adopted yet (hactl group show " + name
+                        + " shows what adoption is waiting for)";
+            } else {
+                GroupDiff difference = GroupDiff.of(current, desired, defaults);
+                changes = difference.lines();
+                rejected = dryRun ? "" : apply(client, name, difference, reasonText);
             }
-            GroupDiff difference = GroupDiff.of(current, desired, defaults);
-            changes = difference.lines();
-            return new GroupOutcome(name, changes, dryRun ? "" : apply(client, name, difference, reasonText));
         } catch (CliException e) {
             if (e.exitCode() != ExitCode.NOT_FOUND && e.exitCode() != ExitCode.USAGE) {
+                if (!changes.isEmpty()) {
+                    results.accept(new GroupOutcome(
+                            name, changes, "interrupted; some of these changes may have been applied"));
+                }
                 throw e;
             }
-            return new GroupOutcome(name, changes, String.valueOf(e.getMessage()));
+            rejected = String.valueOf(e.getMessage());
         }
+        results.accept(new GroupOutcome(name, changes, rejected));
     }
 
     /** Sends the changes until one is rejected. Returns the rejection message, or empty if all were accepted. */
@@ -188,7 +213,7 @@ final class GroupApplyCommand extends ArbiterCommand {
         group.rejected().lines().forEach(line -> out().println("  ! " + printer.problem("rejected: " + line)));
     }
 
-    private void printSummary(List<GroupOutcome> groups, int fileErrors) {
+    private void printSummary(List<GroupOutcome> groups, int errors) {
         long rejected = groups.stream().filter(g -> !g.rejected().isEmpty()).count();
         long changed = groups.stream()
                 .filter(g -> g.rejected().isEmpty() && !g.changes().isEmpty())
@@ -196,7 +221,7 @@ final class GroupApplyCommand extends ArbiterCommand {
         out().println(groups.size() + " group(s): " + changed + (dryRun ? " would change, " : " changed, ")
                 + (groups.size() - changed - rejected) + " unchanged"
                 + (rejected > 0 ? ", " + rejected + " rejected" : "")
-                + (fileErrors > 0 ? "; " + fileErrors + " other error(s) in the files" : "")
+                + (errors > 0 ? "; " + errors + " other error(s)" : "")
                 + (dryRun ? "; nothing was changed" : ""));
     }
 }

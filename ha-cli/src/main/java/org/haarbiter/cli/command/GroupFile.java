@@ -7,6 +7,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.stream.Stream;
@@ -26,6 +27,21 @@ import org.jspecify.annotations.Nullable;
 final class GroupFile {
     private static final int LOWEST_PRIORITY = 9;
     private static final String MEMBER = "a member's name";
+
+    /** The keys of a group's section. */
+    static final Set<String> GROUP_KEYS = Set.of(
+            "catch-up-timeout-millis",
+            "drills",
+            "durability",
+            "max-lag-millis",
+            "max-lag-transactions",
+            "members",
+            "on-no-sync-replica",
+            "priority",
+            "rebuild",
+            "site-policy",
+            "survive",
+            "traffic-classes");
 
     private GroupFile() {}
 
@@ -122,7 +138,17 @@ final class GroupFile {
                             name -> contents.reject(name, error.getValue()),
                             () -> contents.fileErrors().add(error.getValue()));
         }
-        // Without its misspelled defaults, every group of the file would lose those settings.
+        for (String name : groups.keySet()) {
+            // 'members' is also a common group name. A misplaced list of members is not a valid group.
+            boolean misplaced = name.equals("members")
+                    ? errors.stream().anyMatch(error -> (error.getKey() + ".").startsWith("groups.members."))
+                    : name.equals("defaults") || GROUP_KEYS.contains(name);
+            if (misplaced) {
+                contents.fileErrors()
+                        .add(file + ": groups." + name + ": a key in the place of a group (check its indentation)");
+            }
+        }
+        // Groups would lose the settings that are misspelled or misplaced outside them.
         boolean unusable = contents.fileErrors().size() > fileErrorsBefore;
         groups.forEach((name, settings) -> {
             Path other = origins.putIfAbsent(name, file);

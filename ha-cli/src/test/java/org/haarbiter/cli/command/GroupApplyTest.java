@@ -8,6 +8,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import org.haarbiter.common.api.AdminCommand;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -181,6 +182,48 @@ class GroupApplyTest {
         HactlResult unreadable = hactl("group", "apply", "-f", broken, "-f", valid, REASON, "-o", "json");
         assertThat(unreadable.code()).isEqualTo(1);
         assertThat(unreadable.json().at("/errors/0").asText()).contains("must be valid YAML");
+    }
+
+    @Test
+    void misplacedKeyBlocksItsFile() throws IOException {
+        for (String entry : List.of(
+                "traffic-classes: {reports: {follow: replicas}}",
+                "durability: available",
+                "members: {db-2: {promotion-priority: 0}}",
+                "defaults: {priority: 2}")) {
+            GroupFile.Contents contents =
+                    GroupFile.read(List.of(Path.of(file("a.yaml", "groups: {orders: {}, " + entry + "}"))));
+
+            assertThat(contents.valid()).as(entry).isEmpty();
+            assertThat(contents.fileErrors()).singleElement().asString().contains("check its indentation");
+        }
+        assertThat(GroupFile.read(List.of(Path.of(file("a.yaml", "groups: {members: {priority: 1}}"))))
+                        .valid())
+                .containsOnlyKeys("members");
+        assertThat(GroupFile.read(List.of(Path.of(file("a.yaml", "groups: {orders: {zzzzzz: 1}}"))))
+                        .allErrors())
+                .singleElement()
+                .satisfies(error -> assertThat(
+                                error.replaceAll(".*valid keys: |\\)", "").split(", ", -1))
+                        .containsExactlyInAnyOrderElementsOf(GroupFile.GROUP_KEYS));
+    }
+
+    @Test
+    void printsChangesMadeBeforeAnInterruption() throws IOException {
+        String file = file(
+                "groups.yaml",
+                "groups: {items: {priority: 2}, orders: {priority: 1, traffic-classes: {a: {follow: replicas}}}}");
+        arbiter.failingCommands = command -> command instanceof AdminCommand.SetTrafficClass;
+
+        HactlResult result = hactl("group", "apply", "-f", file, REASON, "-o", "json");
+
+        assertThat(result.code()).isNotZero();
+        assertThat(result.json().at("/groups/0/changes/0/to").asText()).isEqualTo("2");
+        assertThat(result.json().at("/groups/1/changes/0/to").asText()).isEqualTo("1");
+        assertThat(result.json().at("/groups/1/rejected").asText()).contains("may have been applied");
+        assertThat(result.json().at("/errors/0").asText()).startsWith("stopped at group orders");
+        assertThat(priority("orders")).isEqualTo(1);
+        assertThat(hactl("group", "apply", "-f", file, REASON).out()).contains("+ class a", "may have been applied");
     }
 
     @Test

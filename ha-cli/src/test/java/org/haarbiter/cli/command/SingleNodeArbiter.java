@@ -13,6 +13,7 @@ import java.util.TreeSet;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.AdminCommandBinder;
@@ -225,6 +226,7 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
     volatile boolean allMastersReachable;
     volatile List<String> masterSites = List.of("", "", "");
     volatile String unreadableGroup = "";
+    volatile Predicate<AdminCommand> failingCommands = command -> false;
     volatile @Nullable AdminCommand lastMastersCommand;
 
     SingleNodeArbiter() throws IOException {
@@ -596,6 +598,9 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
 
     @Override
     public CompletableFuture<CommandResult> execute(AdminCommand request) {
+        if (failingCommands.test(request)) {
+            return CompletableFuture.failedFuture(new IllegalStateException("injected by the test"));
+        }
         // Converging a large fleet before each of a thousand commands would take minutes.
         String targetGroup = request instanceof AdminCommand.ConfirmAddresses confirm ? confirm.group() : null;
         return respond(false, targetGroup == null ? this::converge : () -> sendHeartbeats(targetGroup), () -> {
