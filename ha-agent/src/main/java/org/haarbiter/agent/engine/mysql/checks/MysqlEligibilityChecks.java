@@ -247,7 +247,7 @@ public final class MysqlEligibilityChecks {
                                     + skipErrorsVariable + "')",
                             deadline)
                     .get(0);
-            checkForceRecovery(variables, found);
+            checkForceRecovery(variables, dialect, found);
             checkSkippedErrors(variables, skipErrorsVariable, found);
         });
     }
@@ -324,15 +324,19 @@ public final class MysqlEligibilityChecks {
     }
 
     /** Checks innodb_force_recovery, on MySQL and MariaDB. */
-    private static void checkForceRecovery(QueryResult variables, ProblemCollector found) {
+    static void checkForceRecovery(QueryResult variables, SqlDialect dialect, ProblemCollector found) {
         long level = variables.number("innodb_force_recovery", 0);
+        // MySQL rejects writes at every level, and MariaDB only at the highest ones.
+        boolean writesFail = isPrimary(variables) && (dialect == SqlDialect.MYSQL || level >= 5);
         if (level > 0) {
             found.add(
                     !isPrimary(variables),
                     Problem.warning(
-                            ProblemCode.SETTING_BLOCKS_WRITES,
-                            "innodb_force_recovery is " + level + " (must be 0), so the server may reject writes.",
-                            ProblemCollector.REMOVE_REMEDY));
+                                    ProblemCode.SETTING_BLOCKS_WRITES,
+                                    "innodb_force_recovery is " + level
+                                            + " (must be 0), so the server may reject writes.",
+                                    ProblemCollector.REMOVE_REMEDY)
+                            .withSeverity(writesFail ? Severity.CRITICAL : Severity.WARNING));
         }
     }
 

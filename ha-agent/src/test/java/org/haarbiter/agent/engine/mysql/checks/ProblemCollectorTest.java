@@ -5,8 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.Arrays;
 import java.util.List;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
+import org.haarbiter.agent.engine.mysql.client.SqlDialect;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.Severity;
 import org.junit.jupiter.api.Test;
 
 class ProblemCollectorTest {
@@ -42,6 +44,31 @@ class ProblemCollectorTest {
         assertThat(clusterBlockers("wsrep_on", "ON", "wsrep_provider", "none")).isEmpty();
         assertThat(clusterBlockers("wsrep_on", "OFF", "group_replication_group_name", ""))
                 .isEmpty();
+    }
+
+    @Test
+    void forceRecoveryIsCriticalIfAPrimaryRejectsWrites() {
+        assertThat(forceRecovery(SqlDialect.MYSQL, "OFF", "1").problems())
+                .map(Problem::severity)
+                .containsExactly(Severity.CRITICAL);
+        assertThat(forceRecovery(SqlDialect.MARIADB, "OFF", "1").problems())
+                .map(Problem::severity)
+                .containsExactly(Severity.WARNING);
+        assertThat(forceRecovery(SqlDialect.MARIADB, "OFF", "5").problems())
+                .map(Problem::severity)
+                .containsExactly(Severity.CRITICAL);
+        assertThat(forceRecovery(SqlDialect.MYSQL, "ON", "1").blockers())
+                .map(Problem::severity)
+                .containsExactly(Severity.WARNING);
+    }
+
+    private static ProblemCollector forceRecovery(SqlDialect dialect, String readOnly, String level) {
+        QueryResult variables = new QueryResult();
+        variables.addRow(Arrays.asList("read_only", readOnly));
+        variables.addRow(Arrays.asList("innodb_force_recovery", level));
+        ProblemCollector found = new ProblemCollector();
+        MysqlEligibilityChecks.checkForceRecovery(variables, dialect, found);
+        return found;
     }
 
     private static List<ProblemCode> clusterBlockers(String... namesAndValues) {
