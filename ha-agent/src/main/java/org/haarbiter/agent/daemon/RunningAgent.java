@@ -216,7 +216,7 @@ final class RunningAgent {
             new CertificateMetrics(tls).register(registry);
         }
         new RejectionMetrics(this::connectionLimits).register(registry);
-        return StatusRoutes.metrics(registry, node.loop()::joinProgress);
+        return StatusRoutes.metrics(settings.identity(), registry, node.loop()::joinProgress);
     }
 
     private Function<Request, Reply> healthRoutes() {

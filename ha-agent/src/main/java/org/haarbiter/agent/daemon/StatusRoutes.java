@@ -11,6 +11,8 @@ import java.util.Map;
 import java.util.StringJoiner;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.haarbiter.agent.core.MemberIdentity;
 import org.haarbiter.common.http.HttpListener.Reply;
 import org.haarbiter.common.http.HttpListener.Request;
 import org.haarbiter.common.http.MetricsText;
@@ -46,9 +48,20 @@ final class StatusRoutes {
         return '"' + new String(JsonStringEncoder.getInstance().quoteAsString(text)) + '"';
     }
 
-    /** The handler of the metrics port: Prometheus metrics for any path but {@link JoinProgress#PATH}. */
-    static Function<Request, Reply> metrics(CollectorRegistry registry, Supplier<JoinProgress> progress) {
+    /**
+     * The handler of the metrics port: Prometheus metrics for any path but {@link JoinProgress#PATH}. It rejects a request whose parameter
+     * {@code agent} is not this {@code GROUP/MEMBER}, because Prometheus would label the samples as the other member's.
+     */
+    static Function<Request, Reply> metrics(
+            MemberIdentity identity, CollectorRegistry registry, Supplier<JoinProgress> progress) {
+        String agent = identity.group() + "/" + identity.member();
         return request -> {
+            String query = request.uri().getQuery();
+            if (query != null
+                    && Stream.of(query.split("&", -1))
+                            .anyMatch(pair -> pair.startsWith("agent=") && !pair.equals("agent=" + agent))) {
+                return new Reply(404, TEXT, "this is the agent of " + agent + "\n");
+            }
             if (!JoinProgress.PATH.equals(request.uri().getPath())) {
                 return new Reply(200, MetricsText.CONTENT_TYPE, MetricsText.of(registry));
             }

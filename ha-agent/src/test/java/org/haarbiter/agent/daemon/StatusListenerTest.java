@@ -145,8 +145,17 @@ class StatusListenerTest {
         assertThat(metricsStatus("203.0.113.9", "/metrics")).isEqualTo(200);
     }
 
+    @Test
+    void rejectsScrapeOfAnotherMember() {
+        assertThat(metricsStatus("203.0.113.9", "/metrics?agent=orders%2Fdb-1")).isEqualTo(200);
+        assertThat(metricsStatus("203.0.113.9", "/metrics?agent=items%2Fdb-1")).isEqualTo(404);
+        assertThat(metricsStatus("203.0.113.9", "/metrics?x=1&agent=orders%2Fdb-10"))
+                .isEqualTo(404);
+    }
+
     private static int metricsStatus(String client, String path) {
-        return StatusRoutes.metrics(new CollectorRegistry(), () -> new JoinProgress(JoinProgress.State.DONE, "Done."))
+        return StatusRoutes.metrics(
+                        IDENTITY, new CollectorRegistry(), () -> new JoinProgress(JoinProgress.State.DONE, "Done."))
                 .apply(new HttpListener.Request(
                         "GET",
                         URI.create(path),

@@ -36,6 +36,9 @@ public final class ScrapeTargetBuilder {
                                 group,
                                 "member",
                                 agent.member(),
+                                // A dead member's address may now be another agent's, which then rejects the scrape.
+                                "__param_agent",
+                                group + "/" + agent.member(),
                                 "site",
                                 agent.site())));
             }

@@ -12,7 +12,6 @@ import java.util.stream.Stream;
 import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.Heartbeat;
-import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.Peer;
 import org.haarbiter.common.model.Problem;
@@ -533,14 +532,16 @@ final class GroupTracker {
     List<AgentMetricsAddress> metricsAddresses(long nowNanos) {
         List<MemberReport> latest = new ArrayList<>(unconnectedReports(nowNanos).values());
         reports.values().forEach(received -> latest.add(received.report()));
-        LinkedHashMap<HostPort, AgentMetricsAddress> found = new LinkedHashMap<>();
+        // A dead member must not hide another one that has its address now.
+        LinkedHashMap<String, AgentMetricsAddress> found = new LinkedHashMap<>();
         for (MemberReport report : latest) {
             NodeReportAggregator cluster = clusterAggregators.get(report.member());
             Stream.concat(
                             Stream.ofNullable(report.agentStatus().metrics()),
                             cluster == null ? Stream.empty() : cluster.metricsAddresses().stream())
                     .forEach(address -> found.putIfAbsent(
-                            address, new AgentMetricsAddress(report.member(), report.site(), address)));
+                            report.member() + " " + address,
+                            new AgentMetricsAddress(report.member(), report.site(), address)));
         }
         return List.copyOf(found.values());
     }

@@ -606,7 +606,7 @@ final class ScenarioAgent {
                                 acksDisabled,
                                 kills,
                                 switchoverRequest,
-                                new HostPort(name.replaceAll("[/@]", "."), 9101),
+                                new HostPort(name.contains("/") ? name.replaceAll("[/@]", ".") : host, 9101),
                                 writableUntilMillis),
                         watchdog,
                         node(),

@@ -255,7 +255,8 @@ class AdminApiTest {
                 .containsExactly("ha-master", "ha-master", "ha-master", "ha-agent", "ha-agent", "ha-agent");
         assertThat(targets.get(3)).isEqualTo(JSON.readTree("""
                 {"targets": ["%s:9101"],
-                 "labels": {"job": "ha-agent", "cluster": "memory", "group": "orders", "member": "orders-a", "site": "here"}}
+                 "labels": {"job": "ha-agent", "cluster": "memory", "group": "orders", "member": "orders-a", "site": "here",
+                            "__param_agent": "orders/orders-a"}}
                 """.formatted(MemoryArbiter.host(1))));
         assertThat(sendTo("https://" + follower(), "GET", "/v1/targets", VIEWER, "")
                         .json())
