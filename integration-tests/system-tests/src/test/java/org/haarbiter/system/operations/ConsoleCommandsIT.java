@@ -79,9 +79,10 @@ class ConsoleCommandsIT {
             runChangeCommands();
             logIn(AccessRole.ADMIN);
             runAdminRemovalCommands();
+            // An open page learns from a 404 that its master or group is gone.
             assertThat(browser.consoleErrors())
                     .as("the browser's console")
-                    .allMatch(message -> message.matches(".*/v1/masters/m. .* 404 .*"));
+                    .allMatch(message -> message.matches(".*/v1/(masters/m.|groups/old) .* 404 .*"));
             List<?> offeredCommands = (List<?>) Objects.requireNonNull(
                     browser.run("return import('/console/commands.js').then(all => Object.keys(all.COMMANDS))"));
             assertThat(executedCommands)
