@@ -114,6 +114,10 @@ final class SentinelCommandHandler {
     }
 
     Response handle(List<String> request) {
+        if (request.isEmpty()) {
+            // Like Redis, for an empty line.
+            return new Response(List.of(), false);
+        }
         String command = upperArg(request, 0);
         if (!authenticated && !List.of("AUTH", "HELLO", "QUIT").contains(command)) {
             return Response.of(new RespReply.Failure("NOAUTH Authentication required."));

@@ -327,9 +327,6 @@ public final class SentinelServer implements AutoCloseable {
                     // This command still runs, so that others behind the same address cannot starve a client.
                     throttle(context);
                 }
-                if (request.isEmpty()) {
-                    continue;
-                }
                 if (handler.isAuthenticated() && RouteFeed.isCommand(request)) {
                     watch(context, request);
                     continue;
