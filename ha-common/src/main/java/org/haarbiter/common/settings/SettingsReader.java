@@ -11,7 +11,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.BiConsumer;
+import java.util.TreeMap;
 import java.util.function.Function;
+import java.util.function.UnaryOperator;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -46,7 +48,9 @@ public final class SettingsReader {
     private final @Nullable KeyRecorder recorder;
     private final List<SettingError> errors = new ArrayList<>();
     private final List<SettingsSection> sections = new ArrayList<>();
+    private final @Nullable MappingNode mapping;
     private final SettingsSection root;
+    private final Map<String, Path> confinements = new TreeMap<>();
 
     private SettingsReader(
             String label,
@@ -58,7 +62,8 @@ public final class SettingsReader {
         this.label = label;
         this.directory = directory;
         this.recorder = recorder;
-        this.root = new SettingsSection(this, "", parseMapping(yaml), 1);
+        this.mapping = parseMapping(label, yaml);
+        this.root = new SettingsSection(this, "", mapping, 1);
     }
 
     /**
@@ -113,7 +118,7 @@ public final class SettingsReader {
         }
     }
 
-    private @Nullable MappingNode parseMapping(String yaml) {
+    private static @Nullable MappingNode parseMapping(String label, String yaml) {
         Optional<Node> node;
         try {
             node = new Compose(LoadSettings.builder().setLabel(label).build()).composeString(yaml);
@@ -176,6 +181,30 @@ public final class SettingsReader {
         return settings;
     }
 
+    /**
+     * Settings that may be invalid.
+     *
+     * @param settings has a default or a placeholder for each value that is malformed or out of range
+     * @param errors each error as {@code KEY: VALUE (must be ...)}
+     */
+    public record Checked<T>(T settings, List<String> errors) {}
+
+    /** As {@link #read}, for a process that must continue whatever the settings are. */
+    public <T> Checked<T> readLeniently(Function<SettingsSection, T> builder) {
+        T settings = build(builder);
+        return new Checked<>(
+                settings,
+                errors.stream()
+                        .map(error -> error.key() + ": " + error.text())
+                        .distinct()
+                        .toList());
+    }
+
+    /** All settings, without validating their keys and values. */
+    public SettingsDocument document() {
+        return mapping == null ? SettingsDocument.EMPTY : SettingsDocument.of(mapping, UnaryOperator.identity());
+    }
+
     private SettingsException exception(@Nullable Throwable cause) {
         return new SettingsException(sortedErrors().map(this::describe).toList(), cause);
     }
@@ -221,6 +250,20 @@ public final class SettingsReader {
             return Matcher.quoteReplacement(content);
         });
         return errors.size() == errorsBefore ? result : null;
+    }
+
+    void confine(String prefix, Path allowed) {
+        confinements.put(prefix, allowed);
+    }
+
+    /** The directory that the files of this section must be in; null for any. */
+    @Nullable
+    Path confinement(String prefix) {
+        return confinements.entrySet().stream()
+                .filter(entry -> prefix.startsWith(entry.getKey()))
+                .map(Map.Entry::getValue)
+                .findFirst()
+                .orElse(null);
     }
 
     boolean hasError(String key) {

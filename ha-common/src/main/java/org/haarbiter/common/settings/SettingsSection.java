@@ -9,6 +9,7 @@ import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.function.Function;
 import java.util.regex.Pattern;
@@ -32,6 +33,8 @@ import org.snakeyaml.engine.v2.nodes.Tag;
  */
 public final class SettingsSection {
     private static final Pattern ANY_TEXT = Pattern.compile("(?s).+");
+
+    private static final Pattern PATH = Pattern.compile("\\P{Cc}+");
 
     static final String HOST_PORT_EXPECTED = "HOST:PORT, the port 1 to 65535, an IPv6 address as [ADDRESS]";
 
@@ -186,7 +189,42 @@ public final class SettingsSection {
 
     /** A required path, resolved against the directory of the settings file. */
     public Path path(String key) {
-        return required(key, Path.of("?"), "a file path", this::toPath);
+        Path allowed = reader.confinement(prefix);
+        return required(key, Path.of("?"), allowed == null ? "a file path" : "a file in " + allowed, this::toPath);
+    }
+
+    /** An optional path. The default is resolved like a value. */
+    public Path path(String key, String defaultValue) {
+        return reader.resolve(string(key, defaultValue, PATH, "a file path"));
+    }
+
+    /** From now on, {@link #path(String)} of this section and its subsections is resolved against this directory, and must be inside it. */
+    public void confineFilesTo(Path directory) {
+        reader.confine(prefix, directory.normalize());
+    }
+
+    /** A section without validation of its keys and values; empty if absent. */
+    public SettingsDocument document(String key) {
+        if (!has(key) || !(find(key) instanceof MappingNode mapping)) {
+            section(key);
+            return SettingsDocument.EMPTY;
+        }
+        try {
+            return SettingsDocument.of(
+                    mapping,
+                    text -> Objects.requireNonNullElse(reader.substitute(text, lineOf(key), prefix + key), ""));
+        } catch (SettingsException e) {
+            error(key, String.valueOf(e.getMessage()));
+            return SettingsDocument.EMPTY;
+        }
+    }
+
+    /** Records an error if the key is present. This is for a key that belongs elsewhere. */
+    public void reject(String key, String reason) {
+        if (entries.containsKey(key)) {
+            knownKeys.add(key);
+            error(key, reason);
+        }
     }
 
     /** A mapping of strings, in file order; empty if absent. */
@@ -329,8 +367,8 @@ public final class SettingsSection {
     }
 
     /** The keys of a mapping with user-defined keys. */
-    private Set<String> names() {
-        return reader.recorder() == null ? entries.keySet() : Set.of(KeyRecorder.ANY_NAME);
+    public Set<String> names() {
+        return reader.recorder() == null ? Collections.unmodifiableSet(entries.keySet()) : Set.of(KeyRecorder.ANY_NAME);
     }
 
     /** Finds a key's value node in the file or from the recorder. The default is null if the key is required. */
@@ -414,7 +452,12 @@ public final class SettingsSection {
 
     private @Nullable Path toPath(String text) {
         try {
-            return reader.resolve(text);
+            Path allowed = reader.confinement(prefix);
+            if (allowed == null) {
+                return reader.resolve(text);
+            }
+            Path file = allowed.resolve(text).normalize();
+            return file.startsWith(allowed) ? file : null;
         } catch (InvalidPathException e) {
             return null;
         }
