@@ -23,11 +23,10 @@ x-master: &master
   stop_grace_period: 25s
   # Like Nice=-10 in the systemd units: database load must not delay a failover.
   cpu_shares: 8192
-
-x-master-environment: &master-environment
-  NETWORK: ${HA_NETWORK:-172.29.47}
-  CONSOLE_PORT: ${HA_CONSOLE_PORT:-7301}
-  GRAFANA_PORT: ${HA_GRAFANA_PORT:-3000}
+  environment: &master-environment
+    NETWORK: ${HA_NETWORK:-172.29.47}
+    CONSOLE_PORT: ${HA_CONSOLE_PORT:-7301}
+    GRAFANA_PORT: ${HA_GRAFANA_PORT:-3000}
 
 x-agent: &agent
   <<: *container
@@ -93,7 +92,8 @@ x-hactl: &hactl
   environment:
     HA_MASTERS: master-1:7301,master-2:7301,master-3:7301
     HA_CA: /run/credentials/ca.crt
-    HA_TOKEN_FILE: /run/credentials/admin.token
+    HA_CERT: /run/credentials/admin.crt
+    HA_KEY: /run/credentials/admin.key
   volumes: [*conf, "admin-credentials:/run/credentials:ro"]
 
 x-client: &client
@@ -158,20 +158,17 @@ services:
   master-1:
     <<: *master
     hostname: master-1
-    environment: {<<: *master-environment, HOST_NUMBER: 11}
     networks: {default: {ipv4_address: "${HA_NETWORK:-172.29.47}.11"}}
     volumes: [*conf, *master-credentials, "master-1:/var/lib/ha-arbiter"]
     ports: ["127.0.0.1:${HA_CONSOLE_PORT:-7301}:7301"]
   master-2:
     <<: *master
     hostname: master-2
-    environment: {<<: *master-environment, HOST_NUMBER: 12}
     networks: {default: {ipv4_address: "${HA_NETWORK:-172.29.47}.12"}}
     volumes: [*conf, *master-credentials, "master-2:/var/lib/ha-arbiter"]
   master-3:
     <<: *master
     hostname: master-3
-    environment: {<<: *master-environment, HOST_NUMBER: 13}
     networks: {default: {ipv4_address: "${HA_NETWORK:-172.29.47}.13"}}
     volumes: [*conf, *master-credentials, "master-3:/var/lib/ha-arbiter"]
 

@@ -75,7 +75,7 @@ masters:
 data-directory: $work/m$i/raft
 audit-file: $work/m$i/audit.jsonl
 tls: {certificate: $certs/master-m$i.crt, key: $certs/master-m$i.key, ca: $certs/ca.crt, revoked-serials-file: $certs/revoked-serials}
-access: {certificates: {viewer: viewer}}
+initial-settings: {access: {certificates: {viewer: viewer, admin: admin}}}
 YAML
   done
   masters=()

@@ -1,5 +1,5 @@
 #!/bin/bash
-# Creates a private CA, and certificates and tokens for masters, agents, users and programs, with openssl.
+# Creates a private CA, and certificates for masters, agents, users and programs, with openssl.
 # Intended for a first setup; a corporate CA works too (docs/how-to/security.md lists the required names).
 set -euo pipefail
 
@@ -16,7 +16,6 @@ usage: make-certs.sh [--dir DIR] [--days N] [--cluster ID] COMMAND
                                      'address' in its agent's settings.
   user NAME [UNIT]                   Issue a client certificate for an operator or a program that uses the admin API.
                                      UNIT is a team that has a role ('OU=UNIT').
-  token NAME viewer|operator|admin   Create NAME.token for a client, and print the line for the masters' tokens-file.
 
   --dir DIR     The directory of the files, readable only by its owner (default: ./ha-arbiter-certs).
   --days N      The validity of the certificate (default: 397; for the CA, 3650).
@@ -187,8 +186,8 @@ NEXT
         [[ $# -eq 2 ]] || check_name UNIT "$3"
         issue "user-$2" "${3:+/OU=$3}/CN=$2" "DNS:$2" clientAuth
         cat <<NEXT
-Next: assign a role in every master's settings, for example:
-  access: {certificates: {$2: operator}}
+Next: assign a role, for example:
+  hactl config set 'access.certificates."$2"=operator'
 Then set in $2's ~/.config/ha-arbiter/hactl.yaml:
   masters: ["HOST:PORT", ...]
   ca: .../ca.crt
@@ -196,19 +195,6 @@ Then set in $2's ~/.config/ha-arbiter/hactl.yaml:
   key: .../user-$2.key
 For the web console, convert the certificate and key to a file that browsers can import:
   openssl pkcs12 -export -in .../user-$2.crt -inkey .../user-$2.key -out user-$2.p12
-NEXT
-        ;;
-    token)
-        [[ $# -eq 3 ]] || fail "token: expected NAME and a role (see --help)"
-        check_name NAME "$2"
-        [[ $3 == viewer || $3 == operator || $3 == admin ]] || fail "role: '$3' (must be viewer, operator or admin)"
-        require_absent "$dir/$2.token"
-        openssl rand -hex 32 | tr -d '\n' >"$dir/$2.token"
-        chmod 600 "$dir/$2.token"
-        cat <<NEXT
-Created $dir/$2.token. Give it to $2 (for hactl --token-file), and delete this copy. Add the following line to every master's
-tokens-file, which must be readable only by the user that runs ha-master (chmod 600). It takes effect within a second.
-$2 $3 $(openssl dgst -sha256 -r "$dir/$2.token" | cut -d' ' -f1)
 NEXT
         ;;
     "" | help) usage ;;

@@ -1,5 +1,5 @@
 #!/bin/bash
-# Generates the passwords, the certificates and the admin's token, once. Members, masters and hactl each get their own volume, and the CA's
+# Generates the passwords and the certificates, once. Members, masters and hactl each get their own volume, and the CA's
 # key is discarded. Runs as root, to hand the files to the containers' user.
 set -euo pipefail
 umask 077
@@ -37,10 +37,9 @@ for number in 1 2 3; do
     for type in crt key; do put "agent-$group-$group-$number.$type" "members/$group-$number.$type"; done
   done
 done
-certs token admin admin | tail -n 1 >"$work/tokens"
-put tokens masters/tokens
+certs user admin >/dev/null
 put cluster-secret masters/cluster-secret
-put admin.token admin/admin.token
+for type in crt key; do put "user-admin.$type" "admin/admin.$type"; done
 for volume in members masters admin; do
   put revoked-serials "$volume/revoked-serials" 644
   put ca.crt "$volume/ca.crt" 644

@@ -12,15 +12,14 @@ tls:
   key: /run/credentials/${env:HOSTNAME}.key
   ca: /run/credentials/ca.crt
   revoked-serials-file: /run/credentials/revoked-serials
-access: {tokens-file: /run/credentials/tokens, anonymous-metrics: true}
-# The agent's image lacks the tools that export a diverged member's transactions.
-rebuild: {policy: manual}
-console:
-  address: https://localhost:${env:CONSOLE_PORT}
-  links: {Grafana: "http://localhost:${env:GRAFANA_PORT}/d/ha-arbiter?var-group={group}"}
-dns:
-  provider: embedded
-  zone: db.test
-  authoritative-servers: ["${env:NETWORK}.11:53", "${env:NETWORK}.12:53", "${env:NETWORK}.13:53"]
-  name-servers: {ns1: "${env:NETWORK}.11", ns2: "${env:NETWORK}.12", ns3: "${env:NETWORK}.13"}
-  server: {listen: ["${env:NETWORK}.${env:HOST_NUMBER}:53"], zones: {db.test: {}}}
+# For the first start. Afterwards, use hactl config set.
+initial-settings:
+  access: {certificates: {admin: admin}, anonymous-metrics: true}
+  # The agent's image lacks the tools that export a diverged member's transactions.
+  rebuild: {policy: manual}
+  console:
+    address: https://localhost:${env:CONSOLE_PORT}
+    links: {Grafana: "http://localhost:${env:GRAFANA_PORT}/d/ha-arbiter?var-group={group}"}
+  dns:
+    zone: db.test
+    listen: {master-1: ["${env:NETWORK}.11:53"], master-2: ["${env:NETWORK}.12:53"], master-3: ["${env:NETWORK}.13:53"]}

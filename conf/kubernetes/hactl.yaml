@@ -14,11 +14,12 @@ spec:
       containers:
         - name: hactl
           image: ha-arbiter/cli:0.1.0
-          command: [bash, -ec, "install -m 0600 /run/secret/admin.token /tmp; exec sleep infinity"]
+          command: [bash, -ec, "install -m 0600 /run/secret/user-admin.key /tmp; exec sleep infinity"]
           env:
             - {name: HA_MASTERS, value: "ha-master-0.ha-master:7301,ha-master-1.ha-master:7301,ha-master-2.ha-master:7301"}
             - {name: HA_CA, value: /run/secret/ca.crt}
-            - {name: HA_TOKEN_FILE, value: /tmp/admin.token}
+            - {name: HA_CERT, value: /run/secret/user-admin.crt}
+            - {name: HA_KEY, value: /tmp/user-admin.key}
           securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
           volumeMounts: [{name: secret, mountPath: /run/secret}]
       volumes: [{name: secret, secret: {secretName: hactl-credentials}}]

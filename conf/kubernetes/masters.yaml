@@ -18,9 +18,11 @@ data:
       key: /run/credentials/${env:HOSTNAME}.key
       ca: /run/credentials/ca.crt
       revoked-serials-file: /etc/ha-arbiter/revoked-serials
-    access: {tokens-file: /run/credentials/tokens}
-    # The agent's image lacks the tools that export a diverged member's transactions.
-    rebuild: {policy: manual}
+    # For the first start. Afterwards, use hactl config set.
+    initial-settings:
+      access: {certificates: {admin: admin}}
+      # The agent's image lacks the tools that export a diverged member's transactions.
+      rebuild: {policy: manual}
 ---
 apiVersion: v1
 kind: Service
@@ -80,7 +82,7 @@ spec:
             - bash
             - -ec
             - |
-              install -m 0600 /run/secret/{ca.crt,cluster-secret,tokens} /run/credentials
+              install -m 0600 /run/secret/{ca.crt,cluster-secret} /run/credentials
               for type in crt key; do install -m 0600 "/run/secret/master-$HOSTNAME.$type" "/run/credentials/$HOSTNAME.$type"; done
           securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
           volumeMounts:

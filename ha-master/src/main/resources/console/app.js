@@ -112,7 +112,8 @@ function logIn(event) {
 }
 
 const login = () => html`<form class="login" @submit=${logIn}><h1>Log in</h1>
-  <p>Paste your token. The browser presents an imported client certificate automatically.</p>
+  <p>Paste your token. An admin creates one with <code>hactl user add NAME --role ROLE</code>, and it works on every master.</p>
+  <p>The browser presents an imported client certificate automatically.</p>
   <label>Token <input name="token" type="password" autocomplete="off" required></label> <button>Log in</button>
   <p role="alert">${loginError || (fleetStatus().status === 403 ? fleetStatus().error : '')}</p></form>`;
 

@@ -55,7 +55,7 @@ export function dns() {
   const resource = poll('/v1/dns', 2_000);
   const view = resource.data;
   if (!view) return placeholder(resource, 'the DNS records');
-  if (!view.zone) return html`<h1>The arbiter manages no DNS zone</h1><p>Clients find the primary through the Sentinel port or a load balancer. To manage a zone, configure <code>dns:</code> in the masters' settings.</p>`;
+  if (!view.zone) return html`<h1>The arbiter manages no DNS zone</h1><p>Clients find the primary through the Sentinel port or a load balancer. To manage a zone, run <code>hactl config set dns.zone=ZONE</code>.</p>`;
   if (!fleetStatus().data?.leader) return html`<h1>The DNS state is unavailable without a leader</h1><p>The last published records remain in effect.</p>`;
   const pending = group => group.dns.state === 'pending';
   const pendingGroups = view.groups.filter(pending).length;

@@ -218,13 +218,12 @@ set_up() {
   for job in "${jobs[@]}"; do wait "$job"; done
   cat >/etc/ha-arbiter/ha-master.yaml <<YAML
 cluster-id: units
-adoption: automatic
 name: m1
 masters:
   m1: {raft: "127.0.0.1:7101", agents: "127.0.0.1:7201", admin: "127.0.0.1:7301"}
 data-directory: /var/lib/ha-arbiter/master/raft
 audit-file: /var/lib/ha-arbiter/master/audit.jsonl
-durability: available
+initial-settings: {adoption: automatic, durability: available}
 timing: $timing
 YAML
   systemctl daemon-reload

@@ -27,7 +27,7 @@ masters:
   m1: {raft: "127.0.0.1:7101", agents: "127.0.0.1:7201", admin: "127.0.0.1:7301"}
 data-directory: /var/lib/ha-arbiter/master/raft
 audit-file: /var/lib/ha-arbiter/master/audit.jsonl
-durability: available
+initial-settings: {durability: available}
 timing: {profile: normal, lease-millis: $LEASE_MILLIS}
 YAML
 cat >/etc/ha-arbiter/agent-db1.yaml <<YAML

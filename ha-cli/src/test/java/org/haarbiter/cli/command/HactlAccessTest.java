@@ -1,7 +1,6 @@
 package org.haarbiter.cli.command;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -23,7 +22,6 @@ import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.BlockingQueue;
@@ -38,14 +36,12 @@ import org.haarbiter.cli.ExitCode;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.polling.Eventually;
 import org.haarbiter.common.ratelimit.ConnectionLimits;
-import org.haarbiter.common.settings.SettingsException;
-import org.haarbiter.common.time.Ticker;
 import org.haarbiter.common.tls.TestCa;
 import org.haarbiter.common.tls.TlsContext;
 import org.haarbiter.common.tls.TlsSettings;
 import org.haarbiter.master.admin.AccessRole;
 import org.haarbiter.master.admin.Authorizer;
-import org.haarbiter.master.admin.TokenFile;
+import org.haarbiter.master.core.state.Configuration;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
@@ -72,7 +68,6 @@ class HactlAccessTest {
     private Path directory;
 
     private SingleNodeArbiter arbiter;
-    private Path tokens;
 
     @BeforeAll
     static void issueCertificates() throws Exception {
@@ -89,8 +84,8 @@ class HactlAccessTest {
 
     @BeforeEach
     void start() throws Exception {
-        tokens = directory.resolve("tokens");
-        write(tokens, "# who\nci operator " + hash(TOKEN) + "\n");
+        TreeMap<String, Configuration.User> users =
+                new TreeMap<>(Map.of("ci", new Configuration.User("operator", hash(TOKEN))));
         arbiter = SingleNodeArbiter.withOrders(
                 TlsContext.load(master),
                 Authorizer.of(
@@ -106,7 +101,7 @@ class HactlAccessTest {
                                 AccessRole.ADMIN,
                                 "ha-arbiter://us/master/m1",
                                 AccessRole.VIEWER)),
-                        new TokenFile(tokens, Ticker.SYSTEM),
+                        () -> users,
                         false,
                         Set.of()));
     }
@@ -196,7 +191,7 @@ class HactlAccessTest {
         arbiter.close();
         arbiter = SingleNodeArbiter.withOrders(
                 TlsContext.load(agent),
-                Authorizer.of(TlsContext.load(master).rules(), new TreeMap<>(), null, false, Set.of()));
+                Authorizer.of(TlsContext.load(master).rules(), new TreeMap<>(), TreeMap::new, false, Set.of()));
         for (String command : List.of("status", "pause")) {
             HactlResult result = command.equals("status")
                     ? runWithToken(TOKEN, command)
@@ -360,34 +355,20 @@ class HactlAccessTest {
     }
 
     @Test
-    void reloadsValidTokenFileAndIgnoresInvalidOne() throws Exception {
-        write(tokens, "ci operator " + TOKEN + "\n");
-        await(() -> runAs(admin, "status").code() == 0
-                && arbiterProblem().contains(tokens + ":1: must be NAME ROLE SHA256"));
-        assertThat(arbiterProblem()).doesNotContain(TOKEN);
-        assertThat(runWithToken(TOKEN, "status").code()).isZero();
-        write(tokens, "ci viewer " + hash("another".repeat(4)) + "\n");
-        await(() -> arbiterProblem().isEmpty());
-        assertThat(runWithToken(TOKEN, "status").code()).isEqualTo(7);
-        assertThat(runWithToken("another".repeat(4), "status").code()).isZero();
-    }
-
-    private String arbiterProblem() {
-        return Objects.toString(arbiter.authorizer.problem(), "");
+    void onlyAnAdminChangesSettingsAndUsers() throws Exception {
+        for (String command :
+                List.of("config set durability=available", "user add eve --role admin", "user remove ci")) {
+            assertThat(runWithToken(TOKEN, command.split(" ", -1)).err())
+                    .as(command)
+                    .contains("needs an admin");
+        }
+        assertThat(runAs(viewer, "config", "show").code()).isZero();
     }
 
     private static void await(BooleanSupplier condition) {
         Eventually.await("the condition holds", Duration.ofSeconds(60))
                 .pollInterval(Duration.ofMillis(50))
                 .until(condition::getAsBoolean);
-    }
-
-    @Test
-    void rejectsWorldReadableTokenFile() throws Exception {
-        Files.setPosixFilePermissions(tokens, PosixFilePermissions.fromString("rw-r--r--"));
-        assertThatThrownBy(() -> new TokenFile(tokens, Ticker.SYSTEM))
-                .isInstanceOf(SettingsException.class)
-                .hasMessageContaining("chmod 600");
     }
 
     @Test
@@ -421,7 +402,7 @@ class HactlAccessTest {
         assertThat(status("/none")).isEqualTo(401);
         try (SingleNodeArbiter anonymous = SingleNodeArbiter.withOrders(
                 TlsContext.load(master),
-                Authorizer.of(null, new TreeMap<>(Map.of("m1", AccessRole.ADMIN)), null, true, Set.of()))) {
+                Authorizer.of(null, new TreeMap<>(Map.of("m1", AccessRole.ADMIN)), TreeMap::new, true, Set.of()))) {
             assertThat(status(anonymous, "/metrics")).isEqualTo(200);
             assertThat(status(anonymous, "/v1/status")).isEqualTo(401);
         }
@@ -447,7 +428,7 @@ class HactlAccessTest {
             assertThat(statusLineFor("127.0.0.1:7300", "/metrics", anonymous)).contains(" 200 ");
             assertThat(statusLineFor("evil.example:7300", "/health", anonymous)).contains(" 200 ");
         }
-        Authorizer roles = Authorizer.of(null, new TreeMap<>(), null, true, Set.of("m1.example"));
+        Authorizer roles = Authorizer.of(null, new TreeMap<>(), TreeMap::new, true, Set.of("m1.example"));
         try (SingleNodeArbiter anonymous = SingleNodeArbiter.withOrders(null, roles)) {
             assertThat(statusLineFor("evil.example:7300", "/metrics", anonymous))
                     .contains(" 403 ");

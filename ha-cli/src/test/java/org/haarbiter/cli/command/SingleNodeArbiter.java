@@ -21,6 +21,7 @@ import org.haarbiter.common.api.AuditLogView;
 import org.haarbiter.common.api.Backup;
 import org.haarbiter.common.api.ChangesView;
 import org.haarbiter.common.api.CommandResult;
+import org.haarbiter.common.api.ConfigView;
 import org.haarbiter.common.api.DnsNamesView;
 import org.haarbiter.common.api.DnsView;
 import org.haarbiter.common.api.EndpointGroupView;
@@ -213,8 +214,6 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
     private final GroupSummaryCache summaries = new GroupSummaryCache();
     private final AdminServer http;
 
-    final Authorizer authorizer;
-
     private ClusterState state = ClusterState.empty();
     private long index;
 
@@ -235,15 +234,14 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
 
     /** The admin port uses TLS unless {@code tls} is null. */
     SingleNodeArbiter(@Nullable TlsContext tls, Authorizer authorizer) throws IOException {
-        this.authorizer = authorizer;
         arbiter.onLeaderStarted(7, System.nanoTime());
         http = new AdminServer(
                 new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
                 this,
                 new CollectorRegistry(),
                 tls,
-                authorizer,
-                ConsoleSettings.DEFAULTS);
+                () -> authorizer,
+                () -> ConsoleSettings.DEFAULTS);
     }
 
     /** A group of three, with db-1 as the writable primary and db-2 and db-3 as replicas. */
@@ -589,6 +587,11 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
     @Override
     public CompletableFuture<List<ScrapeTarget>> scrapeTargets() {
         throw new UnsupportedOperationException("hactl does not use this route");
+    }
+
+    @Override
+    public CompletableFuture<ConfigView> config(boolean local) {
+        return respond(local, () -> Views.config(arbiter.state()));
     }
 
     @Override

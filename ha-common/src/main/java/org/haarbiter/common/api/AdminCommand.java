@@ -1,6 +1,7 @@
 package org.haarbiter.common.api;
 
 import java.util.List;
+import java.util.SortedMap;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -121,7 +122,7 @@ public sealed interface AdminCommand {
             implements AdminCommand {}
 
     /**
-     * Reverses a change of policy, DNS records, endpoints or traffic classes, or a switchover. Requires the role that
+     * Reverses a change of policy, DNS records, endpoints, traffic classes or shared settings, or a switchover. Requires the role that
      * the change required. Rejected if the change has been superseded.
      *
      * @param id the change, as listed by {@code GET /v1/changes}
@@ -357,6 +358,26 @@ public sealed interface AdminCommand {
             String actor,
             String reason)
             implements AdminOnly {}
+
+    /**
+     * Changes shared settings on all masters.
+     *
+     * @param settings the new values by key, in the form of {@code GET /v1/config}; an empty value removes a key or a section
+     * @param expectedVersion reject the command unless the settings are at this version; 0 for any
+     */
+    record SetConfig(SortedMap<String, String> settings, long expectedVersion, String actor, String reason)
+            implements AdminOnly {}
+
+    /**
+     * Adds a user, who can log in on every master. The client generates the token, which it does not send.
+     *
+     * @param role {@code viewer}, {@code operator} or {@code admin}
+     * @param hash the SHA-256 of the token, which must be random: the hash is neither salted nor slow
+     */
+    record AddUser(String name, String role, String hash, String actor, String reason) implements AdminOnly {}
+
+    /** Removes a user, whose token is then rejected. */
+    record RemoveUser(String name, String actor, String reason) implements AdminOnly {}
 
     /** Revokes a join token. The certificates that were issued with it stay valid. */
     record RevokeToken(String id, String actor, String reason) implements AdminOnly {}

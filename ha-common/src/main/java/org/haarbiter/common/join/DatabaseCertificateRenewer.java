@@ -17,6 +17,8 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Set;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.haarbiter.common.model.Roster;
@@ -37,6 +39,8 @@ public final class DatabaseCertificateRenewer {
 
     private static final Duration RECHECK_INTERVAL = Duration.ofSeconds(30);
 
+    private static final Pattern AGENT = Pattern.compile("ha-arbiter://[^/]+/agent/([^/]+)/[^/]+");
+
     private final TlsContext tls;
     private final TlsDirectory files;
     private final String host;
@@ -55,7 +59,9 @@ public final class DatabaseCertificateRenewer {
     /** Contacts the leader only if a file is missing or outdated. Each certificate has a new key. */
     public void check(Roster roster, X509Certificate agent, Instant now)
             throws JoinException, IOException, GeneralSecurityException {
-        if (!isComplete() || (now.isAfter(issuedAt.plus(CertificateRenewer.MIN_INTERVAL)) && isOutdated(agent, now))) {
+        if (!isComplete()
+                || lacksWriteName(roster, agent)
+                || (now.isAfter(issuedAt.plus(CertificateRenewer.MIN_INTERVAL)) && isOutdated(agent, now))) {
             issue(roster, now);
         } else {
             Set<BigInteger> listed = revokedSerials(Files.readString(files.databaseCrl()));
@@ -111,6 +117,18 @@ public final class DatabaseCertificateRenewer {
         return CaCertificates.leaf(files.databaseCertificate())
                 .getIssuerX500Principal()
                 .equals(ca.getSubjectX500Principal());
+    }
+
+    /** DNS was turned on or renamed. One request per roster is enough, because the leader may disagree with it. */
+    private boolean lacksWriteName(Roster roster, X509Certificate agent) throws IOException, GeneralSecurityException {
+        if (roster.writeName().isEmpty() || roster.version() <= fetchedAtVersion) {
+            return false;
+        }
+        CertificateNames current = CertificateNames.of(CaCertificates.leaf(files.databaseCertificate()));
+        return CertificateNames.of(agent).names().stream()
+                .map(AGENT::matcher)
+                .filter(Matcher::matches)
+                .anyMatch(name -> !current.matchesHost(roster.writeName().replace("{group}", name.group(1))));
     }
 
     /** A member that has joined again may have another key or another address. */

@@ -91,7 +91,7 @@ public final class JoinClient {
         return scope.body().getAdopted();
     }
 
-    /** The leader's settings as YAML; throws for a group's token. */
+    /** The keys that must be the same in every master's file, as YAML; throws for a group's token. */
     public String masterSettings() throws JoinException {
         if (!scope.body().getGroup().isEmpty()) {
             throw new JoinException(token + " joins agents (must be from 'hactl token create --master')");

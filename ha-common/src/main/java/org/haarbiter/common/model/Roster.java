@@ -11,22 +11,24 @@ import java.util.TreeSet;
 import java.util.stream.Stream;
 
 /**
- * The masters and the revoked keys of an arbiter cluster that issues its own certificates. The masters derive it from
+ * The masters, the revoked keys and the write names of an arbiter cluster that issues its own certificates. The masters derive it from
  * their log and send it to the agents, and every process stores it beside its certificate. Immutable.
  *
  * @param version increases with every change, so that a lagging master cannot undo one; 0 for an empty roster
  * @param masters the voters, by name
  * @param removed the address for agents of each former voter, by the key ID of its intermediate CA
  * @param revokedKeys the IDs of the keys whose certificates are rejected
+ * @param writeName the name that database certificates must contain, such as {@code {group}-rw.db.example}; empty for none
  */
 public record Roster(
         long version,
         SortedMap<String, MasterAddresses> masters,
         SortedMap<String, HostPort> removed,
-        SortedSet<String> revokedKeys) {
+        SortedSet<String> revokedKeys,
+        String writeName) {
 
     /** The roster of a process that has received none. */
-    public static final Roster EMPTY = new Roster(0, new TreeMap<>(), new TreeMap<>(), new TreeSet<>());
+    public static final Roster EMPTY = new Roster(0, new TreeMap<>(), new TreeMap<>(), new TreeSet<>(), "");
 
     public Roster {
         masters = Collections.unmodifiableSortedMap(new TreeMap<>(masters));
@@ -66,7 +68,7 @@ public record Roster(
                 .append('\n'));
         removed.forEach((key, address) -> text.append("removed," + key + "," + address + "\n"));
         revokedKeys.forEach(key -> text.append("revoked," + key + "\n"));
-        return text.toString();
+        return text + (writeName.isEmpty() ? "" : "write-name," + writeName + "\n");
     }
 
     /**
@@ -76,6 +78,7 @@ public record Roster(
      */
     public static Roster parse(String text) {
         long version = 0;
+        String writeName = "";
         TreeMap<String, MasterAddresses> masters = new TreeMap<>();
         TreeMap<String, HostPort> removed = new TreeMap<>();
         TreeSet<String> revoked = new TreeSet<>();
@@ -91,10 +94,13 @@ public record Roster(
                 removed.put(values[1], HostPort.parse(values[2]));
             } else if (values[0].equals("revoked") && values.length == 2) {
                 revoked.add(values[1]);
+            } else if (values[0].equals("write-name") && values.length == 2) {
+                writeName = values[1];
             } else {
-                throw new IllegalArgumentException("invalid line (must be a version, a master or a revoked key)");
+                throw new IllegalArgumentException(
+                        "invalid line (must be a version, a master, a revoked key or the write name)");
             }
         }
-        return new Roster(version, masters, removed, revoked);
+        return new Roster(version, masters, removed, revoked, writeName);
     }
 }

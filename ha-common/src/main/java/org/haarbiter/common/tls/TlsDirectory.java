@@ -112,7 +112,10 @@ public record TlsDirectory(Path path) {
         if (roster.version() > stored.version()) {
             TreeSet<String> revoked = new TreeSet<>(stored.revokedKeys());
             revoked.addAll(roster.revokedKeys());
-            write(rosterFile(), new Roster(roster.version(), roster.masters(), roster.removed(), revoked).toText());
+            write(
+                    rosterFile(),
+                    new Roster(roster.version(), roster.masters(), roster.removed(), revoked, roster.writeName())
+                            .toText());
         }
     }
 

@@ -20,6 +20,7 @@ class SettingsPageTest {
     @ValueSource(
             strings = {
                 "ha-master.yaml",
+                "ha-master-shared.yaml",
                 "ha-agent.yaml",
                 "ha-agent-redis.yaml",
                 "ha-agent-redis-cluster.yaml",

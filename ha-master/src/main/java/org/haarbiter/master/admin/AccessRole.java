@@ -37,7 +37,7 @@ public enum AccessRole {
         return AdminCommand.AdminOnly.class.isAssignableFrom(commandType) ? ADMIN : OPERATOR;
     }
 
-    /** The role's name in settings and token files. */
+    /** The role's name in settings and commands. */
     public String label() {
         return name().toLowerCase(Locale.ROOT);
     }

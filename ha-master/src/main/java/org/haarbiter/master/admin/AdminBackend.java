@@ -7,6 +7,7 @@ import org.haarbiter.common.api.AuditLogView;
 import org.haarbiter.common.api.Backup;
 import org.haarbiter.common.api.ChangesView;
 import org.haarbiter.common.api.CommandResult;
+import org.haarbiter.common.api.ConfigView;
 import org.haarbiter.common.api.DnsView;
 import org.haarbiter.common.api.EndpointGroupView;
 import org.haarbiter.common.api.EndpointsView;
@@ -95,6 +96,9 @@ public interface AdminBackend {
 
     /** The masters and agents that this master knows, even if it is not the leader. */
     CompletableFuture<List<ScrapeTarget>> scrapeTargets();
+
+    /** The shared settings and the users. */
+    CompletableFuture<ConfigView> config(boolean local);
 
     /** The masters. */
     CompletableFuture<MastersView> masters(boolean local);

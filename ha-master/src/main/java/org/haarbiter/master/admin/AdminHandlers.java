@@ -22,6 +22,7 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.AdminCommandBinder;
@@ -71,7 +72,7 @@ final class AdminHandlers {
     /**
      * A browser's login or logout.
      *
-     * @param token a token whose hash is in {@code access.tokens-file}; empty to log out
+     * @param token a token from {@code hactl user add}; empty to log out
      */
     record SessionRequest(String token) {}
 
@@ -105,8 +106,8 @@ final class AdminHandlers {
 
     private final AdminBackend backend;
     private final CollectorRegistry metrics;
-    private final Authorizer authorizer;
-    private final ConsoleSettings consoleSettings;
+    private final Supplier<Authorizer> authorizer;
+    private final Supplier<ConsoleSettings> consoleSettings;
     private final LeaderProxy leaderProxy;
     private final RemoteClusterClient remoteClusters;
     private final Semaphore logQuerySlots = new Semaphore(MAX_LOG_QUERIES);
@@ -121,8 +122,8 @@ final class AdminHandlers {
     AdminHandlers(
             AdminBackend backend,
             CollectorRegistry metrics,
-            Authorizer authorizer,
-            ConsoleSettings consoleSettings,
+            Supplier<Authorizer> authorizer,
+            Supplier<ConsoleSettings> consoleSettings,
             LeaderProxy leaderProxy,
             RemoteClusterClient remoteClusters) {
         this.backend = backend;
@@ -222,14 +223,14 @@ final class AdminHandlers {
             throw new AdminException(Kind.BAD_REQUEST, "request: not JSON", e);
         }
         if (!token.isTextual() || !COOKIE_VALUE.matcher(token.textValue()).matches()) {
-            throw new AdminException(Kind.BAD_REQUEST, "token: must be a token of the masters' tokens-file, or empty");
+            throw new AdminException(Kind.BAD_REQUEST, "token: must be a token from 'hactl user add', or empty");
         }
         String attributes = "; Path=/; HttpOnly; Secure; SameSite=Strict";
         if (token.textValue().isEmpty()) {
             return new Reply(204, JSON, "")
                     .with(HttpHeaderNames.SET_COOKIE, SESSION_COOKIE + "=; Max-Age=0" + attributes);
         }
-        Authorizer.Caller owner = authorizer.authenticate(CertificateNames.NONE, "Bearer " + token.textValue());
+        Authorizer.Caller owner = authorizer.get().authenticate(CertificateNames.NONE, "Bearer " + token.textValue());
         return json(200, callerView(owner, true))
                 .with(HttpHeaderNames.SET_COOKIE, SESSION_COOKIE + "=" + token.textValue() + attributes);
     }
@@ -241,14 +242,15 @@ final class AdminHandlers {
                 requiredRoles.put(action, role.label());
             }
         });
+        ConsoleSettings console = consoleSettings.get();
         return new CallerView(
                 caller.name() == null ? "" : caller.name(),
                 caller.role().label(),
                 requiredRoles,
                 session,
-                consoleSettings.address(),
-                consoleSettings.links(),
-                List.copyOf(consoleSettings.clusters().keySet()));
+                console.address(),
+                console.links(),
+                List.copyOf(console.clusters().keySet()));
     }
 
     Reply validate(Call call) throws AdminException, IOException, InterruptedException {

@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.util.EnumSet;
 import java.util.Set;
+import java.util.function.Supplier;
 import javax.net.ssl.SSLSession;
 import org.haarbiter.common.api.ErrorView;
 import org.haarbiter.common.http.HttpListener;
@@ -55,12 +56,12 @@ public final class AdminServer implements AutoCloseable {
     private static final int THREADS = 64;
 
     private final @Nullable TlsContext tls;
-    private final Authorizer authorizer;
+    private final Supplier<Authorizer> authorizer;
     private final RateLimiter rateLimiter = new RateLimiter(REQUEST_BURST, REQUESTS_PER_SECOND);
     private final HttpListener listener;
     private final ConsoleFiles console = new ConsoleFiles();
     private final DocumentationPages documentation = new DocumentationPages();
-    private final ConsoleSettings consoleSettings;
+    private final Supplier<ConsoleSettings> consoleSettings;
     private final LeaderProxy leaderProxy;
     private final AdminHandlers handlers;
 
@@ -76,8 +77,8 @@ public final class AdminServer implements AutoCloseable {
             AdminBackend backend,
             CollectorRegistry metrics,
             @Nullable TlsContext tls,
-            Authorizer authorizer,
-            ConsoleSettings consoleSettings)
+            Supplier<Authorizer> authorizer,
+            Supplier<ConsoleSettings> consoleSettings)
             throws IOException {
         this.tls = tls;
         this.authorizer = authorizer;
@@ -89,7 +90,7 @@ public final class AdminServer implements AutoCloseable {
                 authorizer,
                 consoleSettings,
                 leaderProxy,
-                new RemoteClusterClient(consoleSettings.clusters(), tls));
+                new RemoteClusterClient(() -> consoleSettings.get().clusters(), tls));
         this.listener = new HttpListener(
                 "admin", address, tls, THREADS, request -> handle(request).with(CONSOLE_HEADER, console.version()));
     }
@@ -168,7 +169,7 @@ public final class AdminServer implements AutoCloseable {
                             + " (reduce the request rate)");
         }
         String method = request.method();
-        if (consoleSettings.enabled() && ConsoleFiles.handles(path, request)) {
+        if (consoleSettings.get().enabled() && ConsoleFiles.handles(path, request)) {
             if (path.equals(ConsoleFiles.ROOT) && method.equals("GET")) {
                 prefetchStatus(request);
             }
@@ -217,7 +218,7 @@ public final class AdminServer implements AutoCloseable {
         return switch (route.access()) {
             case PUBLIC -> null;
             case METRICS -> {
-                if (authorizer.anonymousMetrics()) {
+                if (authorizer.get().anonymousMetrics()) {
                     checkHost(request);
                     yield null;
                 }
@@ -255,12 +256,12 @@ public final class AdminServer implements AutoCloseable {
     /** Checks the Host header on a plain-text listener. With TLS the browser detects the certificate mismatch. */
     private void checkHost(Request request) throws AdminException {
         if (tls == null) {
-            authorizer.checkHost(request.headers().get("Host"));
+            authorizer.get().checkHost(request.headers().get("Host"));
         }
     }
 
     private Authorizer.Caller authenticate(Request request) throws AdminException {
-        if (authorizer.allowsAll()) {
+        if (authorizer.get().allowsAll()) {
             checkHost(request);
         }
         CertificateNames names = CertificateNames.NONE;
@@ -275,7 +276,7 @@ public final class AdminServer implements AutoCloseable {
         }
         Authorizer.Caller proxiedCaller = leaderProxy.proxiedCaller(names, request);
         Authorizer.Caller caller =
-                proxiedCaller != null ? proxiedCaller : authorizer.authenticate(names, authorization(request));
+                proxiedCaller != null ? proxiedCaller : authorizer.get().authenticate(names, authorization(request));
         request.authenticated().set(true);
         return caller;
     }

@@ -1,23 +1,24 @@
 package org.haarbiter.master.admin;
 
+import java.nio.charset.StandardCharsets;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import org.haarbiter.common.http.HostHeader;
-import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.tls.CertificateNames;
 import org.haarbiter.common.tls.IdentityRules;
+import org.haarbiter.common.tls.KeyIds;
 import org.haarbiter.master.admin.AdminException.Kind;
+import org.haarbiter.master.core.state.Configuration.User;
 import org.jspecify.annotations.Nullable;
 
 /** Authenticates callers of the admin API and assigns their roles. Thread-safe. */
 public final class Authorizer {
-    /** The valid format of a caller's name in the audit log. */
-    static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9@._:/+-]{0,99}");
-
+    private static final Pattern NAME = User.NAME;
     private static final String BEARER = "Bearer ";
     private static final String UNIT_PREFIX = "OU=";
 
@@ -35,7 +36,7 @@ public final class Authorizer {
     private final @Nullable IdentityRules rules;
 
     private final SortedMap<String, AccessRole> certificateRoles;
-    private final @Nullable TokenFile tokens;
+    private final Supplier<SortedMap<String, User>> users;
     private final boolean anonymousMetrics;
     private final Set<String> allowedHosts;
 
@@ -43,13 +44,13 @@ public final class Authorizer {
             boolean allowAll,
             @Nullable IdentityRules rules,
             SortedMap<String, AccessRole> certificateRoles,
-            @Nullable TokenFile tokens,
+            Supplier<SortedMap<String, User>> users,
             boolean anonymousMetrics,
             Set<String> allowedHosts) {
         this.allowAll = allowAll;
         this.rules = rules;
         this.certificateRoles = certificateRoles;
-        this.tokens = tokens;
+        this.users = users;
         this.anonymousMetrics = anonymousMetrics;
         this.allowedHosts = Set.copyOf(allowedHosts);
     }
@@ -67,7 +68,7 @@ public final class Authorizer {
             throw new AdminException(
                     Kind.FORBIDDEN,
                     "the request is for host '" + foreignHost
-                            + "' (must be an address, localhost, or a host of 'masters' or of 'console.address'; or set 'tls' and 'access')");
+                            + "' (must be an address, localhost, or a host of 'masters' or of 'console.address'; or set 'tls')");
         }
     }
 
@@ -77,7 +78,7 @@ public final class Authorizer {
      * @param allowedHosts the host names allowed in the Host header, in addition to IP addresses
      */
     public static Authorizer allowAll(Set<String> allowedHosts) {
-        return new Authorizer(true, null, new TreeMap<>(), null, true, allowedHosts);
+        return new Authorizer(true, null, new TreeMap<>(), TreeMap::new, true, allowedHosts);
     }
 
     /**
@@ -86,17 +87,17 @@ public final class Authorizer {
      * @param rules identifies agent and master certificates, which get no role, except that a master listed by its
      *     master name can be a viewer; null without TLS
      * @param certificateRoles the roles, by a name in the certificate, or by {@code OU=} and a unit of its subject
-     * @param tokens the token file; null if there is none
+     * @param users the current users, by name
      * @param anonymousMetrics whether metrics are served without authentication
      * @param allowedHosts the host names allowed in the Host header, in addition to IP addresses
      */
     public static Authorizer of(
             @Nullable IdentityRules rules,
             SortedMap<String, AccessRole> certificateRoles,
-            @Nullable TokenFile tokens,
+            Supplier<SortedMap<String, User>> users,
             boolean anonymousMetrics,
             Set<String> allowedHosts) {
-        return new Authorizer(false, rules, new TreeMap<>(certificateRoles), tokens, anonymousMetrics, allowedHosts);
+        return new Authorizer(false, rules, new TreeMap<>(certificateRoles), users, anonymousMetrics, allowedHosts);
     }
 
     /** Returns the role with this label, or null if there is none. */
@@ -119,11 +120,6 @@ public final class Authorizer {
         return anonymousMetrics;
     }
 
-    /** The problem with the token file; null while there is none. */
-    public @Nullable Problem problem() {
-        return tokens == null ? null : tokens.problem();
-    }
-
     /**
      * Authenticates the caller.
      *
@@ -136,15 +132,13 @@ public final class Authorizer {
             return new Caller(null, AccessRole.ADMIN);
         }
         if (authorization != null) {
-            Caller owner = tokens == null || !authorization.startsWith(BEARER)
-                    ? null
-                    : tokens.owner(authorization.substring(BEARER.length()).strip());
+            Caller owner = authorization.startsWith(BEARER)
+                    ? owner(authorization.substring(BEARER.length()).strip())
+                    : null;
             if (owner == null) {
                 throw new AdminException(
                         Kind.UNAUTHENTICATED,
-                        tokens == null
-                                ? "a token was sent, but the masters have no tokens configured (set access: tokens-file in their settings)"
-                                : "unknown token (its hash must be in the masters' access: tokens-file)");
+                        "unknown token (an admin creates one with 'hactl user add NAME --role ROLE')");
             }
             return owner;
         }
@@ -185,7 +179,21 @@ public final class Authorizer {
         throw new AdminException(
                 Kind.FORBIDDEN,
                 "the certificate of " + names
-                        + " has no role (assign one to a name or to OU=UNIT under access: certificates in the masters' settings)");
+                        + " has no role (assign one to a name or to OU=UNIT with 'hactl config set access.certificates.NAME=ROLE')");
+    }
+
+    /** Null if the token is unknown. The time of the comparison reveals only something about the token's hash. */
+    private @Nullable Caller owner(String token) {
+        String hash = KeyIds.sha256(token.getBytes(StandardCharsets.UTF_8));
+        for (Map.Entry<String, User> user : users.get().entrySet()) {
+            AccessRole role = user.getValue().hash().equals(hash)
+                    ? parseRole(user.getValue().role())
+                    : null;
+            if (role != null) {
+                return new Caller(user.getKey(), role);
+            }
+        }
+        return null;
     }
 
     private static String firstName(CertificateNames names) throws AdminException {

@@ -136,6 +136,8 @@ public final class ChangeViewBuilder {
             });
         } else if (setting instanceof Setting.EndpointOverride override && override.mode() != null) {
             values.put("override", override.mode().describe());
+        } else if (setting instanceof Setting.Shared shared) {
+            values.putAll(shared.values());
         } else if (setting instanceof Setting.Described described) {
             values.put(described.name(), described.text());
         }

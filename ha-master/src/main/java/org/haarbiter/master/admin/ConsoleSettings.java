@@ -11,9 +11,9 @@ import org.haarbiter.common.settings.SettingsSection;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The {@code console} section of a master's settings.
+ * The {@code console} section of the shared settings.
  *
- * @param enabled false if the master serves no console
+ * @param enabled false if the masters serve no console
  * @param address the console's public URL, without a path; empty to use each master's own address
  * @param links URLs of other tools, by title; may contain {@code {group}}, {@code {member}} or {@code {site}}
  * @param clusters the masters' admin addresses of other arbiter clusters to show on the overview page, by cluster name

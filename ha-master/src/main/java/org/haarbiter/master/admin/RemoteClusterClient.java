@@ -5,8 +5,9 @@ import java.net.HttpURLConnection;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Supplier;
 import org.haarbiter.common.http.HttpListener.Reply;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.text.ErrorText;
@@ -26,7 +27,8 @@ final class RemoteClusterClient {
     /** How long all callers share one response. */
     private static final long CACHE_TTL_NANOS = 1_000_000_000;
 
-    private final Map<String, Cluster> clusters = new TreeMap<>();
+    private final Supplier<Map<String, List<HostPort>>> configured;
+    private final Map<List<HostPort>, Cluster> clusters = new ConcurrentHashMap<>();
     private final @Nullable TlsContext tls;
 
     /** A cluster's response, or the reason why there is none. */
@@ -46,8 +48,8 @@ final class RemoteClusterClient {
         }
     }
 
-    RemoteClusterClient(Map<String, List<HostPort>> masters, @Nullable TlsContext tls) {
-        masters.forEach((name, addresses) -> clusters.put(name, new Cluster(addresses)));
+    RemoteClusterClient(Supplier<Map<String, List<HostPort>>> configured, @Nullable TlsContext tls) {
+        this.configured = configured;
         this.tls = tls;
     }
 
@@ -56,10 +58,13 @@ final class RemoteClusterClient {
      * previous response.
      */
     Reply status(String name) throws AdminException {
-        Cluster cluster = clusters.get(name);
-        if (cluster == null) {
-            throw AdminException.notFound("no cluster '" + name + "' (console.clusters has " + clusters.keySet() + ")");
+        Map<String, List<HostPort>> current = configured.get();
+        List<HostPort> masters = current.get(name);
+        if (masters == null) {
+            throw AdminException.notFound("no cluster '" + name + "' (console.clusters has " + current.keySet() + ")");
         }
+        clusters.keySet().retainAll(current.values());
+        Cluster cluster = clusters.computeIfAbsent(masters, Cluster::new);
         if (Ticker.SYSTEM.nanos() - cluster.last.fetchedNanos() >= CACHE_TTL_NANOS && cluster.fetchLock.tryLock()) {
             try {
                 cluster.last = fetch(cluster.masters);

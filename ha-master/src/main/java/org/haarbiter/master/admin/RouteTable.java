@@ -10,6 +10,7 @@ import org.haarbiter.common.api.Backup;
 import org.haarbiter.common.api.CallerView;
 import org.haarbiter.common.api.ChangesView;
 import org.haarbiter.common.api.CommandResult;
+import org.haarbiter.common.api.ConfigView;
 import org.haarbiter.common.api.DnsView;
 import org.haarbiter.common.api.EndpointGroupView;
 import org.haarbiter.common.api.EndpointsView;
@@ -195,6 +196,12 @@ final class RouteTable {
                     GROUP,
                     SITE,
                     SINCE,
+                    LOCAL),
+            view(
+                    "/v1/config",
+                    ConfigView.class,
+                    "Returns the shared settings and the users.",
+                    (backend, call) -> backend.config(call.flag(LOCAL)),
                     LOCAL),
             view(
                     "/v1/masters",

@@ -7,10 +7,12 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Function;
 import org.haarbiter.common.api.AuditLogView;
 import org.haarbiter.common.api.CommandResult;
+import org.haarbiter.common.api.ConfigView;
 import org.haarbiter.common.api.DnsNamesView;
 import org.haarbiter.common.api.DnsView;
 import org.haarbiter.common.api.EndpointGroupView;
@@ -510,5 +512,12 @@ public final class Views {
         return nanos < 1_000_000_000
                 ? String.format(Locale.ROOT, "%.1f s", nanos / 1e9)
                 : DurationFormat.format(millis(nanos));
+    }
+
+    /** The shared settings, and the users without their hashes. */
+    public static ConfigView config(ClusterState state) {
+        TreeMap<String, String> roles = new TreeMap<>();
+        state.config().users().forEach((name, user) -> roles.put(name, user.role()));
+        return new ConfigView(state.config().version(), state.config().settings(), roles);
     }
 }

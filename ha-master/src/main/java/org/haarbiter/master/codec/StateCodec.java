@@ -43,6 +43,7 @@ public final class StateCodec {
             "records", Setting.Records.class,
             "endpoints", Setting.Endpoints.class,
             "endpoint-override", Setting.EndpointOverride.class,
+            "shared", Setting.Shared.class,
             "described", Setting.Described.class);
 
     private final ObjectMapper mapper;

@@ -53,7 +53,7 @@ public final class Arbiter {
     /** After a mass failure, these entries must not delay the decisions. */
     private static final int MAX_OUTAGES_PER_CALL = 10;
 
-    private final RuleSettings settings;
+    private RuleSettings settings;
     private final GroupTrackers trackers;
     private final LivenessTracker liveness;
     private final FleetController fleet;
@@ -720,5 +720,13 @@ public final class Arbiter {
     public void setMasters(QuorumTopology newMasters) {
         liveness.setMasters(newMasters);
         fleet.setMasters(newMasters);
+    }
+
+    /** Replaces the settings. The timing, the quorum loss policy and the stamps must stay the same, because leases depend on them. */
+    public void setSettings(RuleSettings changed) {
+        settings = changed;
+        trackers.setSettings(changed);
+        liveness.setSettings(changed);
+        switchLimiter.setSettings(changed);
     }
 }

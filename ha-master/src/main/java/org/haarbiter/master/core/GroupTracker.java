@@ -59,11 +59,8 @@ final class GroupTracker {
     private static final long PREVIEW_NANOS = Nanos.ofMillis(10_000);
 
     private final String name;
-    private final RuleSettings settings;
+    private RuleSettings settings;
     private final long heartbeatTimeoutNanos;
-
-    /** A commit wait of this length ends the backoff, because a rule fires at twice this time. */
-    private final long longCommitWaitMillis;
 
     private final EvaluationBackoff backoff;
     private final WriteAvailabilityTracker writeAvailability;
@@ -148,7 +145,6 @@ final class GroupTracker {
         this.settings = settings;
         this.epochs = new EpochReports(settings.stamps());
         this.heartbeatTimeoutNanos = Nanos.ofMillis(settings.heartbeatTimeoutMillis());
-        this.longCommitWaitMillis = settings.waits().syncReplicaTimeoutMillis() / 2;
         this.backoff = new EvaluationBackoff(name, heartbeatTimeoutNanos);
         this.highWaterMarks = new HighWaterMarks(heartbeatTimeoutNanos);
         this.writeAvailability = new WriteAvailabilityTracker(heartbeatTimeoutNanos);
@@ -353,7 +349,8 @@ final class GroupTracker {
 
     private boolean isSignificantChange(ReceivedReport previous, MemberReport report, long arrivedNanos) {
         return arrivedNanos - previous.arrivedNanos() >= heartbeatTimeoutNanos
-                || report.waitingMillis() > longCommitWaitMillis
+                // A rule fires at twice this time.
+                || report.waitingMillis() > settings.waits().syncReplicaTimeoutMillis() / 2
                 // A rule may be waiting for the position of a member whose receiver has stopped.
                 || (!report.receiving()
                         && !report.writable()
@@ -866,5 +863,10 @@ final class GroupTracker {
                 && primary != null
                 && primary.report().writableEpoch() > 0
                 && Math.max(primary.report().writableEpoch(), primary.report().acceptedEpoch()) < group.epoch();
+    }
+
+    void setSettings(RuleSettings changed) {
+        settings = changed;
+        backoff().reset();
     }
 }

@@ -23,7 +23,7 @@ final class GroupTrackers {
     private static final Comparator<GroupTracker> BY_PRIORITY =
             Comparator.comparingInt(GroupTrackers::priority).thenComparing(GroupTracker::name);
 
-    private final RuleSettings settings;
+    private RuleSettings settings;
     private final LinkedHashMap<String, GroupTracker> trackers = new LinkedHashMap<>();
 
     GroupTrackers(RuleSettings settings) {
@@ -125,5 +125,10 @@ final class GroupTrackers {
         GroupTracker tracker = trackers.get(group);
         return (tracker != null && (tracker.group() != null || tracker.hasReports()))
                 || state.registeredGroup(group) != null;
+    }
+
+    void setSettings(RuleSettings changed) {
+        settings = changed;
+        trackers.values().forEach(tracker -> tracker.setSettings(changed));
     }
 }

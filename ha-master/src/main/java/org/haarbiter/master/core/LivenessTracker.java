@@ -317,4 +317,8 @@ public final class LivenessTracker {
     void setMasters(QuorumTopology newMasters) {
         massFailure.setMasters(newMasters);
     }
+
+    void setSettings(RuleSettings changed) {
+        massFailure.setSettings(changed);
+    }
 }

@@ -63,6 +63,10 @@ final class DisasterRecovery {
                     e);
         }
         out.println("The backup " + file + " is intact: " + backup.summary() + ".");
+        if (!state.config().users().isEmpty()) {
+            out.println("A restore makes its users valid, even those that were removed since: "
+                    + String.join(", ", state.config().users().keySet()) + ".");
+        }
         if (dryRun) {
             return;
         }

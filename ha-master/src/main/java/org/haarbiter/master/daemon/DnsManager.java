@@ -1,17 +1,18 @@
 package org.haarbiter.master.daemon;
 
 import io.prometheus.client.CollectorRegistry;
-import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.CommandResult;
 import org.haarbiter.common.model.Problem;
@@ -19,6 +20,7 @@ import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.time.Ticker;
 import org.haarbiter.dns.DesiredRecords;
 import org.haarbiter.dns.DnsProvider;
+import org.haarbiter.dns.DnsSettings;
 import org.haarbiter.dns.server.Staleness;
 import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.endpoints.EndpointGroup;
@@ -39,20 +41,26 @@ import org.slf4j.LoggerFactory;
  * Keeps DNS in line with the replicated state. The leader publishes records through the provider, and every master may
  * run the embedded DNS server. Without DNS settings it does nothing.
  *
- * <p>{@link #onApplied}, {@link #publishChanges}, {@link #onLeadershipChanged} and {@link #tick} are for the decision
+ * <p>{@link #configure}, {@link #onApplied}, {@link #publishChanges}, {@link #onLeadershipChanged} and {@link #tick} are for the decision
  * thread. The other methods are thread-safe.
  */
 final class DnsManager implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(DnsManager.class);
     private static final long NEVER = Long.MIN_VALUE;
 
-    private final MasterSettings settings;
+    private final @Nullable DnsProvider fixedProvider;
+    private final Predicate<String> isMasterDown;
     private final MasterLoop loop;
     private final JraftNode log;
     private final MasterMetrics metrics;
-    private final @Nullable DnsPublisher publisher;
-    private final @Nullable GroupRecordPlanner recordPlanner;
-    private final @Nullable EmbeddedDnsServer embeddedDns;
+    private final EmbeddedDnsServer embeddedDns;
+
+    /** Null while no zone is managed. */
+    private volatile @Nullable Zone zone;
+
+    private record Zone(SharedSettings.Dns settings, GroupRecordPlanner planner, DnsPublisher publisher) {}
+
+    private boolean isLeader;
 
     /** The traffic class problems by group; populated only on the leader. */
     private final ConcurrentSkipListMap<String, List<Problem>> classProblems = new ConcurrentSkipListMap<>();
@@ -62,72 +70,111 @@ final class DnsManager implements AutoCloseable {
     /** True if DNS records have changed since the last tick. */
     private boolean dnsChanged;
 
+    /**
+     * Creates a manager without a zone.
+     *
+     * @param fixedProvider replaces the provider of the settings; null for that one
+     * @param isMasterDown whether this master has no connection to the one with this name
+     */
     DnsManager(
-            MasterSettings settings,
-            @Nullable DnsProvider provider,
+            @Nullable DnsProvider fixedProvider,
+            Predicate<String> isMasterDown,
             MasterLoop loop,
             JraftNode log,
             MasterMetrics metrics,
             CollectorRegistry registry) {
-        this.settings = settings;
+        this.fixedProvider = fixedProvider;
+        this.isMasterDown = isMasterDown;
         this.loop = loop;
         this.log = log;
         this.metrics = metrics;
-        MasterSettings.Dns dnsSettings = settings.dns();
-        if (provider != null && dnsSettings != null) {
-            this.recordPlanner =
-                    new GroupRecordPlanner(dnsSettings.writeName(), dnsSettings.readName(), dnsSettings.ttlSeconds());
-            this.publisher = new DnsPublisher(
-                    provider,
-                    Duration.ofMillis(dnsSettings.timeoutMillis()),
-                    dnsSettings.verifyIntervalMillis(),
-                    this::onStatusChanged);
-        } else {
-            this.recordPlanner = null;
-            this.publisher = null;
+        this.embeddedDns = new EmbeddedDnsServer(
+                this::awaitApplied,
+                waitedNanos -> loop.query(arbiter -> arbiter.awaitsAgents(waitedNanos)),
+                this::staleness);
+        registry.register(new DnsServerCollector(embeddedDns::server));
+    }
+
+    /** Lets the embedded DNS server open its ports. */
+    void start(int maxTcpConnections) {
+        embeddedDns.start(maxTcpConnections);
+    }
+
+    /** Switches to these settings, and publishes all records again. Null, or settings without a provider, turn DNS off. */
+    void configure(SharedSettings.@Nullable Dns settings, ClusterState state) {
+        Zone before = zone;
+        if (before != null) {
+            if (before.settings().equals(settings)) {
+                return;
+            }
+            zone = null;
+            before.publisher().close();
+            classProblems.clear();
+            metrics.clearDnsMetrics();
         }
-        EmbeddedDnsSettings embedded = dnsSettings == null ? null : dnsSettings.embedded();
-        this.embeddedDns = embedded == null || recordPlanner == null
-                ? null
-                : new EmbeddedDnsServer(
-                        embedded,
-                        recordPlanner,
-                        this::awaitApplied,
-                        waitedNanos -> loop.query(arbiter -> arbiter.awaitsAgents(waitedNanos)),
-                        this::staleness);
-        if (embeddedDns != null) {
-            registry.register(new DnsServerCollector(embeddedDns.server()));
+        DnsSettings provider = settings == null ? null : settings.provider();
+        if (settings == null || provider == null) {
+            embeddedDns.turnOff();
+            return;
+        }
+        EmbeddedDnsSettings embedded = settings.embedded();
+        if (embedded == null) {
+            embeddedDns.turnOff();
+        } else {
+            embeddedDns.turnOn(embedded, settings.planner(), state);
+        }
+        zone = new Zone(
+                settings,
+                settings.planner(),
+                new DnsPublisher(
+                        fixedProvider != null
+                                ? fixedProvider
+                                : embedded != null ? embedded.open(isMasterDown) : provider.open(),
+                        Duration.ofMillis(settings.timeoutMillis()),
+                        settings.verifyIntervalMillis(),
+                        this::onStatusChanged));
+        if (isLeader) {
+            publishChangedRecords(ClusterState.empty(), state);
         }
     }
 
-    /**
-     * Starts the embedded DNS server, if there is one.
-     *
-     * @throws IOException if its address cannot be bound
-     */
-    void start(int maxTcpConnections) throws IOException {
-        if (embeddedDns != null) {
-            embeddedDns.server().tcpLimits().restrictTo(maxTcpConnections);
-            embeddedDns.start();
-        }
+    /** Why the embedded DNS server does not run although it is on; null otherwise. */
+    @Nullable
+    String failure() {
+        return embeddedDns.failure();
+    }
+
+    private @Nullable DnsPublisher publisher() {
+        Zone current = zone;
+        return current == null ? null : current.publisher();
+    }
+
+    private @Nullable GroupRecordPlanner planner() {
+        Zone current = zone;
+        return current == null ? null : current.planner();
+    }
+
+    private @Nullable EmbeddedDnsSettings embedded() {
+        Zone current = zone;
+        return current == null ? null : current.settings().embedded();
     }
 
     void onApplied(ClusterState state) {
-        if (embeddedDns != null) {
-            embeddedDns.onApplied(state);
-        }
+        embeddedDns.onApplied(state);
     }
 
     /** Publishes the records that differ between two states. Only for the leader. */
     void publishChanges(ClusterState before, ClusterState after) {
         publishChangedRecords(before, after);
-        if (embeddedDns != null && before.dnsIndex() != after.dnsIndex()) {
+        if (embedded() != null && before.dnsIndex() != after.dnsIndex()) {
             dnsChanged = true;
             propagateCommitIndex();
         }
     }
 
     void onLeadershipChanged(boolean leading, ClusterState state) {
+        isLeader = leading;
+        DnsPublisher publisher = publisher();
         if (leading) {
             takeOverPublishedRecords(state);
             publishChangedRecords(ClusterState.empty(), state);
@@ -149,6 +196,8 @@ final class DnsManager implements AutoCloseable {
     }
 
     private void takeOverPublishedRecords(ClusterState state) {
+        DnsPublisher publisher = publisher();
+        GroupRecordPlanner recordPlanner = planner();
         for (Group group : state.groups().values()) {
             if (publisher != null && recordPlanner != null && group.dns().publishedEpoch() >= group.dnsEpoch()) {
                 publisher.takeOver(recordPlanner.plan(group).records());
@@ -157,9 +206,12 @@ final class DnsManager implements AutoCloseable {
     }
 
     private void publishChangedRecords(ClusterState before, ClusterState after) {
-        if (publisher == null || recordPlanner == null) {
+        Zone current = zone;
+        if (current == null) {
             return;
         }
+        DnsPublisher publisher = current.publisher();
+        GroupRecordPlanner recordPlanner = current.planner();
         for (Group group : after.changedSince(before)) {
             if (!group.equals(before.group(group.name()))) {
                 GroupRecordPlanner.Plan plan = recordPlanner.plan(group);
@@ -181,7 +233,7 @@ final class DnsManager implements AutoCloseable {
         });
         for (EndpointGroup group : after.endpoints().values()) {
             if (!group.equals(before.endpoints().get(group.name()))) {
-                publisher.publish(recordPlanner.plan(group, settings.sitesByRegion()));
+                publisher.publish(recordPlanner.plan(group, current.settings().sitesByRegion()));
             }
         }
         after.removedEndpoints().forEach((name, index) -> {
@@ -199,6 +251,7 @@ final class DnsManager implements AutoCloseable {
     }
 
     private void onStatusChanged(DnsPublisher.PublishStatus status) {
+        DnsPublisher publisher = publisher();
         metrics.recordDnsStatus(
                 status.desired().group(),
                 status.served(),
@@ -240,8 +293,9 @@ final class DnsManager implements AutoCloseable {
 
     /** The problems of a group's DNS records. */
     List<Problem> problems(String group) {
+        DnsPublisher publisher = publisher();
         List<Problem> problems = new ArrayList<>(classProblems.getOrDefault(group, List.of()));
-        Problem unserved = embeddedDns == null ? null : embeddedDns.problems().get(group);
+        Problem unserved = embeddedDns.problems().get(group);
         if (unserved != null) {
             problems.add(unserved);
         }
@@ -258,21 +312,25 @@ final class DnsManager implements AutoCloseable {
 
     /** The state of a group's DNS records; null if it has none or this master is not the leader. */
     DnsPublisher.@Nullable PublishStatus status(String group) {
+        DnsPublisher publisher = publisher();
         return publisher == null ? null : publisher.status(group);
     }
 
     /** A group's desired DNS records; null if DNS is not managed. */
     @Nullable
     DesiredRecords desiredRecords(Group group) {
+        GroupRecordPlanner recordPlanner = planner();
         return recordPlanner == null ? null : recordPlanner.plan(group).records();
     }
 
     /** The DNS provider's name, for operators; empty if no zone is managed. */
     String providerName() {
+        DnsPublisher publisher = publisher();
         return publisher == null ? "" : publisher.provider();
     }
 
     List<String> nameTemplates() {
+        GroupRecordPlanner recordPlanner = planner();
         return recordPlanner == null ? List.of() : List.of(recordPlanner.writeName(), recordPlanner.readName());
     }
 
@@ -281,6 +339,7 @@ final class DnsManager implements AutoCloseable {
      * means all groups.
      */
     List<AdminCommand> epochRepairCommands(String group, String actor, String reason) {
+        DnsPublisher publisher = publisher();
         ClusterState state = loop.state();
         List<AdminCommand> commands = new ArrayList<>();
         SortedMap<String, Long> newerEpochs = publisher == null ? new TreeMap<>() : publisher.newerEpochs(group);
@@ -293,7 +352,7 @@ final class DnsManager implements AutoCloseable {
             }
         }
         // A secondary's serial is unknown until it fails to update, so always raise the embedded server's serial.
-        if (endpointsEpoch > 0 || (embeddedDns != null && group.isEmpty())) {
+        if (endpointsEpoch > 0 || (embedded() != null && group.isEmpty())) {
             commands.add(new AdminCommand.RaiseSerial(endpointsEpoch, actor, reason));
         }
         return commands;
@@ -301,6 +360,7 @@ final class DnsManager implements AutoCloseable {
 
     /** Republishes the DNS records. The result's message describes what was done. */
     CommandResult repair(String group) {
+        DnsPublisher publisher = publisher();
         int sent = publisher == null ? 0 : publisher.repair(group);
         if (sent > 0) {
             return new CommandResult(true, "republishing the DNS records of " + sent + " group(s)", 0, 0);
@@ -308,7 +368,7 @@ final class DnsManager implements AutoCloseable {
         return new CommandResult(
                 false,
                 publisher == null
-                        ? "these masters manage no DNS records (section 'dns' of their settings)"
+                        ? "these masters manage no DNS records (hactl config set dns.zone=ZONE)"
                         : group.isEmpty()
                                 ? "there are no DNS records yet: no group is adopted"
                                 : "no DNS records for group '" + group + "' (known: "
@@ -322,27 +382,21 @@ final class DnsManager implements AutoCloseable {
      * Completes once the group's records have been queried on every DNS server. An empty group name means all groups.
      */
     CompletableFuture<Void> verify(String group) {
+        DnsPublisher publisher = publisher();
         return publisher == null ? CompletableFuture.completedFuture(null) : publisher.verifyNow(group);
     }
 
     /** Returns why these records cannot be added to the zone; empty if they can. */
     CompletableFuture<String> recordsProblem(StaticRecords records) {
-        EmbeddedDnsServer embedded = embeddedDns;
-        return embedded == null
-                ? CompletableFuture.completedFuture(
-                        "without the embedded DNS server, these masters manage only group records, not '"
-                                + records.key() + "' (dns: provider: embedded)")
-                : loop.query(arbiter -> {
-                    String problem = embedded.problem(records, arbiter.state());
-                    return problem == null ? "" : problem;
-                });
+        return loop.query(arbiter -> Objects.requireNonNullElse(embeddedDns.problem(records, arbiter.state()), ""));
     }
 
     /** Returns why a traffic class or endpoint group cannot have this name; null if it can. */
     @Nullable
     String nameProblem(String name) {
+        GroupRecordPlanner recordPlanner = planner();
         if (recordPlanner == null) {
-            return "these masters manage no DNS records, so the name would not resolve (section 'dns' of their settings)";
+            return "these masters manage no DNS records, so the name would not resolve (hactl config set dns.zone=ZONE)";
         }
         TreeSet<String> groups = new TreeSet<>(loop.state().groups().keySet());
         loop.state().tombstones().forEach((group, tombstone) -> {
@@ -354,8 +408,7 @@ final class DnsManager implements AutoCloseable {
         if (problem == null) {
             problem = recordPlanner.potentialNameConflict(name);
         }
-        EmbeddedDnsSettings embedded =
-                settings.dns() == null ? null : settings.dns().embedded();
+        EmbeddedDnsSettings embedded = embedded();
         return problem == null && embedded != null && embedded.nameServers().containsKey(name)
                 ? "the name '" + name + "' is used by a name server of the zone (choose another name)"
                 : problem;
@@ -363,14 +416,13 @@ final class DnsManager implements AutoCloseable {
 
     /** Stops the embedded DNS server. Call it before closing the log, which the server reads. */
     void stopServing() {
-        if (embeddedDns != null) {
-            embeddedDns.close();
-        }
+        embeddedDns.close();
     }
 
     /** Stops publishing and closes the provider. Call it after closing the loop, which submits records. */
     @Override
     public void close() {
+        DnsPublisher publisher = publisher();
         if (publisher != null) {
             publisher.close();
         }

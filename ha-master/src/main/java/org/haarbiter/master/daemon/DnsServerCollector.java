@@ -5,20 +5,26 @@ import io.prometheus.client.CounterMetricFamily;
 import io.prometheus.client.GaugeMetricFamily;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Supplier;
 import org.haarbiter.dns.server.AuthoritativeServer;
 import org.haarbiter.dns.server.DnsServerMetrics;
 import org.haarbiter.dns.server.SecondaryState;
+import org.jspecify.annotations.Nullable;
 
 /** The Prometheus metrics of the embedded DNS server. */
 final class DnsServerCollector extends Collector {
-    private final AuthoritativeServer server;
+    private final Supplier<@Nullable AuthoritativeServer> runningServer;
 
-    DnsServerCollector(AuthoritativeServer server) {
-        this.server = server;
+    DnsServerCollector(Supplier<@Nullable AuthoritativeServer> runningServer) {
+        this.runningServer = runningServer;
     }
 
     @Override
     public List<MetricFamilySamples> collect() {
+        AuthoritativeServer server = runningServer.get();
+        if (server == null) {
+            return List.of();
+        }
         DnsServerMetrics.Snapshot counts = server.metrics();
         CounterMetricFamily queries = new CounterMetricFamily(
                 "ha_dns_queries", "queries received, by transport (udp or tcp)", List.of("transport"));

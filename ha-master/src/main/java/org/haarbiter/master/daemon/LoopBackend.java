@@ -14,6 +14,7 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.AdminCommandBinder;
@@ -21,6 +22,7 @@ import org.haarbiter.common.api.AuditLogView;
 import org.haarbiter.common.api.Backup;
 import org.haarbiter.common.api.ChangesView;
 import org.haarbiter.common.api.CommandResult;
+import org.haarbiter.common.api.ConfigView;
 import org.haarbiter.common.api.DnsNamesView;
 import org.haarbiter.common.api.DnsView;
 import org.haarbiter.common.api.EndpointGroupView;
@@ -45,6 +47,7 @@ import org.haarbiter.common.model.MasterAddresses;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonThreads;
+import org.haarbiter.common.settings.SettingsException;
 import org.haarbiter.common.time.Ticker;
 import org.haarbiter.master.admin.AdminBackend;
 import org.haarbiter.master.admin.AdminException;
@@ -502,7 +505,7 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
                                     range.fromMillis(),
                                     Math.min(untilMillis, nowMillis),
                                     nowMillis,
-                                    settings.reports().targetPercent(),
+                                    node.shared().current().reports().targetPercent(),
                                     context.ongoingOutages());
                             return Views.withCurrentState(
                                     Views.report(
@@ -564,6 +567,11 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
         return runQuery(
                 true,
                 (arbiter, masterInfo, now, timestampMillis) -> ScrapeTargetBuilder.build(arbiter, masterInfo, now));
+    }
+
+    @Override
+    public CompletableFuture<ConfigView> config(boolean local) {
+        return runQuery(local, (arbiter, masterInfo, now, timestampMillis) -> Views.config(arbiter.state()));
     }
 
     @Override
@@ -655,6 +663,8 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
                             : "no connection from " + settings.name()
                                     + " (start it, or check its log and the network)"));
         }
+        SharedSettings shared = node.shared().current();
+        SharedSettings.Dns dns = shared.dns();
         return new MasterInfo(
                 settings.clusterId(),
                 settings.name(),
@@ -664,13 +674,11 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
                 masters,
                 node.timestamps(),
                 new MasterInfo.Zone(
-                        settings.dns() == null ? "" : settings.dns().provider().zone(),
+                        dns == null ? "" : dns.zone(),
                         node.dns().providerName(),
-                        settings.dns() == null
-                                ? DnsView.Provider.NONE
-                                : settings.dns().providerView(),
+                        dns == null ? DnsView.Provider.NONE : dns.providerView(),
                         node.dns().nameTemplates(),
-                        settings.sitesByRegion(),
+                        shared.sitesByRegion(),
                         this::dnsStatus),
                 lastSwitches::get,
                 node::groupProblems,
@@ -695,10 +703,10 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
         }
         return withChecks(
                 command,
-                () -> runQuery(
+                checked -> runQuery(
                         false,
                         (arbiter, masterInfo, now, timestampMillis) ->
-                                Views.dryRunResult(arbiter.validate(command, now, timestampMillis))));
+                                Views.dryRunResult(arbiter.validate(checked, now, timestampMillis))));
     }
 
     @Override
@@ -709,7 +717,8 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
                     : CompletableFuture.failedFuture(notLeader(node.log().leader()));
         }
         return withChecks(
-                command, () -> node.loop().submitCommand(command).thenApply(validated -> toResult(command, validated)));
+                command,
+                checked -> node.loop().submitCommand(checked).thenApply(validated -> toResult(checked, validated)));
     }
 
     private static boolean bypassesCore(AdminCommand command) {
@@ -784,22 +793,42 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
     }
 
     /**
-     * Forwards a command, unless an argument is malformed or the DNS provider cannot store the records that it sets.
+     * Forwards a command, unless an argument is malformed, its settings are invalid, or the DNS provider cannot store its records.
      */
     private CompletableFuture<CommandResult> withChecks(
-            AdminCommand command, Supplier<CompletableFuture<CommandResult>> next) {
+            AdminCommand command, Function<AdminCommand, CompletableFuture<CommandResult>> next) {
         try {
             CommandTable.checkArguments(command);
         } catch (InvalidCommandException e) {
             return CompletableFuture.failedFuture(AdminException.badRequest(e));
         }
+        // A follower has its own files, and may lag.
+        if (!isLeader()) {
+            return CompletableFuture.failedFuture(notLeader(node.log().leader()));
+        }
+        ClusterState state = node.loop().state();
+        AdminCommand resolved = ChangeCommands.resolve(state, command);
+        if (resolved instanceof AdminCommand.AddUser && settings.security().tls() == null) {
+            return rejected("these masters have no TLS, so every client has full access (docs/how-to/security.md)");
+        }
+        AdminCommand checked;
+        try {
+            AdminCommand valid = resolved instanceof AdminCommand.SetConfig set
+                    ? node.shared().validate(set, state)
+                    : command;
+            checked = command instanceof AdminCommand.Undo ? command : valid;
+        } catch (SettingsException e) {
+            return rejected(String.join("; ", e.errors()));
+        }
         CompletableFuture<CommandResult> future = new CompletableFuture<>();
-        dnsProblem(ChangeCommands.resolve(node.loop().state(), command))
-                .thenCompose(problem -> problem.isEmpty()
-                        ? next.get()
-                        : CompletableFuture.completedFuture(new CommandResult(false, problem, 0, 0)))
+        dnsProblem(resolved)
+                .thenCompose(problem -> problem.isEmpty() ? next.apply(checked) : rejected(problem))
                 .whenComplete((result, failure) -> complete(future, result, failure));
         return future;
+    }
+
+    private static CompletableFuture<CommandResult> rejected(String message) {
+        return CompletableFuture.completedFuture(new CommandResult(false, message, 0, 0));
     }
 
     /** Returns why the DNS records that a command sets are invalid; empty if they are valid. */

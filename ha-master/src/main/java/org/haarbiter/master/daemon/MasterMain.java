@@ -24,8 +24,6 @@ import org.haarbiter.common.settings.SettingsException;
 import org.haarbiter.common.systemd.SystemdNotifier;
 import org.haarbiter.common.tls.TlsContext;
 import org.haarbiter.common.transport.HostNames;
-import org.haarbiter.dns.DnsProvider;
-import org.haarbiter.master.dns.EmbeddedDnsSettings;
 import org.haarbiter.master.raft.JraftNode;
 import org.haarbiter.master.raft.RaftStartException;
 import org.jspecify.annotations.Nullable;
@@ -159,12 +157,7 @@ public final class MasterMain {
         try {
             awaitOwnNames(settings, log);
             node = new MasterNode(
-                    settings,
-                    settingsFile,
-                    openDnsProvider(settings),
-                    CollectorRegistry.defaultRegistry,
-                    systemd,
-                    (message, cause) -> {
+                    settings, settingsFile, null, CollectorRegistry.defaultRegistry, systemd, (message, cause) -> {
                         log.error("this master is stopping: {}", message, cause);
                         exitCode.complete(1);
                     });
@@ -203,13 +196,7 @@ public final class MasterMain {
     /** Waits until this master's host names resolve to this host, which takes a few seconds in a new container. */
     private static void awaitOwnNames(MasterSettings settings, Logger log) throws IOException, InterruptedException {
         MasterAddresses self = settings.self();
-        MasterSettings.Dns dns = settings.dns();
-        List<HostPort> dnsAddresses = dns != null && dns.provider() instanceof EmbeddedDnsSettings embedded
-                ? embedded.server().listen()
-                : List.of();
-        List<HostPort> addresses = Stream.concat(
-                        Stream.of(self.raft(), self.agents(), self.admin(), self.sentinel(), self.join()),
-                        dnsAddresses.stream())
+        List<HostPort> addresses = Stream.of(self.raft(), self.agents(), self.admin(), self.sentinel(), self.join())
                 .filter(Objects::nonNull)
                 .toList();
         long startNanos = System.nanoTime();
@@ -229,11 +216,6 @@ public final class MasterMain {
                 TimeUnit.MILLISECONDS.sleep(250);
             }
         }
-    }
-
-    private static @Nullable DnsProvider openDnsProvider(MasterSettings settings) {
-        MasterSettings.Dns dnsSettings = settings.dns();
-        return dnsSettings == null ? null : dnsSettings.provider().open();
     }
 
     /** The user who runs the command, for the audit log. */

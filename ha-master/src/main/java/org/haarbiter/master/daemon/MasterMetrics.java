@@ -438,6 +438,12 @@ final class MasterMetrics {
         dnsPending.remove(group);
     }
 
+    /** Removes the DNS metrics of all groups and servers. */
+    void clearDnsMetrics() {
+        dnsPending.clear();
+        dnsServerBehind.clear();
+    }
+
     void recordAdminRead(long nanos) {
         adminReadDuration.observe(nanos / 1e9);
     }

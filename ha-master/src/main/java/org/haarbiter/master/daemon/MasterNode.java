@@ -54,18 +54,16 @@ import org.haarbiter.common.tls.TlsContext;
 import org.haarbiter.common.tls.TlsDirectory;
 import org.haarbiter.common.tls.TlsSettings;
 import org.haarbiter.dns.DnsProvider;
+import org.haarbiter.master.admin.AccessRole;
 import org.haarbiter.master.admin.AdminServer;
 import org.haarbiter.master.admin.Authorizer;
-import org.haarbiter.master.admin.TokenFile;
 import org.haarbiter.master.audit.AuditFile;
 import org.haarbiter.master.audit.AuditHistory;
 import org.haarbiter.master.codec.EndpointReportCodec;
 import org.haarbiter.master.codec.PeerLivenessCodec;
 import org.haarbiter.master.codec.StateCodec;
 import org.haarbiter.master.core.Arbiter;
-import org.haarbiter.master.core.observed.HookTimeouts;
 import org.haarbiter.master.core.observed.PeerLivenessReport.MemberName;
-import org.haarbiter.master.core.observed.RuleSettings;
 import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.LogEntry;
@@ -128,7 +126,8 @@ public final class MasterNode implements AutoCloseable {
     private final MasterMetrics metrics;
     private final AuditFile audit;
     private final AuditHistory history;
-    private final RuleSettings ruleSettings;
+    private final StampAuthenticator stamps;
+    private final SharedSettingsTracker shared;
     private final MasterLoop loop;
     private final JraftNode log;
     private final RaftMembershipService membership;
@@ -145,14 +144,14 @@ public final class MasterNode implements AutoCloseable {
     private final AgentAdmission admission;
     private final DescriptorBudget descriptors;
     private final @Nullable TlsContext tls;
-    private final Authorizer authorizer;
+    private volatile Authorizer authorizer;
     private volatile @Nullable CertificateReloader certReloader;
     private final CollectorRegistry registry;
     private final DnsManager dns;
     private final MemberNameResolver memberNames = new MemberNameResolver(Ticker.SYSTEM.nanos());
     private final EndpointChecker endpointChecker = new EndpointChecker(Ticker.SYSTEM, RandomGenerator.getDefault());
     private final EndpointVoteCollector endpointVotes;
-    private final @Nullable HookRunner hooks;
+    private final HookRunner hooks;
     private final @Nullable SentinelServer sentinel;
     private final @Nullable SentinelGroups sentinelGroups;
     private volatile @Nullable AdminServer admin;
@@ -164,8 +163,8 @@ public final class MasterNode implements AutoCloseable {
     /**
      * Creates the components; nothing runs before {@link #start}.
      *
-     * @param settingsFile the source of the settings, which joining masters copy; null if they were built in code
-     * @param dnsProvider the DNS provider; null for none. It is closed with this node
+     * @param settingsFile the source of the settings, from which joining hosts get the timing; null if they were built in code
+     * @param dnsProvider for tests, replaces the DNS provider of the shared settings; otherwise null
      * @param systemd receives watchdog pings from the decision thread
      */
     public MasterNode(
@@ -187,27 +186,11 @@ public final class MasterNode implements AutoCloseable {
         Timing timing = settings.timing();
         this.audit = new AuditFile(settings.storage().auditFile(), codec);
         this.history = new AuditHistory(settings.storage().auditFile(), codec);
-        MasterSettings.Dns dnsSettings = settings.dns();
-        this.ruleSettings = new RuleSettings(
-                timing.heartbeatTimeoutMillis(),
-                timing.leaseMillis(),
-                timing.maxClockDriftPerMille(),
-                timing.replicaWaitMillis(),
-                new RuleSettings.Waits(
-                        settings.decisions().drainTimeoutMillis(),
-                        settings.decisions().adoptionDelayMillis(),
-                        settings.decisions().syncReplicaTimeoutMillis()),
-                settings.decisions().policies(),
-                settings.decisions().onQuorumLoss(),
-                settings.decisions().massFailure(),
-                settings.decisions().cooldown(),
-                dnsSettings == null ? MasterSettings.DEFAULT_READ_MAX_LAG_MILLIS : dnsSettings.readMaxLagMillis(),
-                settings.hooks() == null ? HookTimeouts.NONE : settings.hooks().toTimeouts(),
-                settings.decisions().rebuilds(),
-                stampAuthenticator(settings.security().tls()));
-        this.hooks = settings.hooks() == null ? null : new HookRunner(settings.hooks(), new HookListener());
+        this.stamps = stampAuthenticator(settings.security().tls());
+        this.shared = new SharedSettingsTracker(settings, Ticker.SYSTEM.nanos());
+        this.hooks = new HookRunner(shared.current().hooks(), new HookListener());
         this.loop = new MasterLoop(
-                ruleSettings,
+                shared.current().rules(settings, stamps),
                 settings.quorum(),
                 new MasterLoop.Intervals(
                         Math.max(5, timing.heartbeatIntervalMillis() / 2),
@@ -220,7 +203,7 @@ public final class MasterNode implements AutoCloseable {
         this.tls = settings.security().tls() == null
                 ? null
                 : TlsContext.load(settings.security().tls());
-        this.authorizer = createAuthorizer(settings);
+        this.authorizer = createAuthorizer(settings, shared.current(), loop);
         if (tls != null) {
             registry.register(new CertificateMetrics(tls));
         }
@@ -230,8 +213,9 @@ public final class MasterNode implements AutoCloseable {
         this.peers = new PeerGateway(this::settings, log, membership);
         this.backups = new BackupScheduler(
                 settings.storage().backups(), () -> backup(false), metrics::setLastBackupTime, Ticker.SYSTEM);
-        this.reports = new ReportScheduler(settings.reports(), capacity, new ReportContext());
-        this.dns = new DnsManager(settings, dnsProvider, loop, log, metrics, registry);
+        this.reports = new ReportScheduler(shared.current().reports(), capacity, new ReportContext());
+        this.dns = new DnsManager(dnsProvider, this::isDisconnected, loop, log, metrics, registry);
+        dns.configure(shared.current().dns(), ClusterState.empty());
         this.endpointVotes = new EndpointVoteCollector(
                 settings.quorum(),
                 timing.heartbeatTimeoutMillis(),
@@ -324,8 +308,8 @@ public final class MasterNode implements AutoCloseable {
                 loopBackend,
                 registry,
                 tls,
-                authorizer,
-                settings.console());
+                () -> authorizer,
+                () -> shared.current().console());
         adminServer.limits().restrictTo(descriptors.smallPortConnections());
         admin = adminServer;
     }
@@ -361,7 +345,7 @@ public final class MasterNode implements AutoCloseable {
                 loop,
                 log,
                 Files.readString(settingsFile),
-                group -> settings().writeNames(group),
+                () -> shared.current().writeName(),
                 master -> membership.add("arbiter", "it has joined with a token", master));
         JoinServer server = new JoinServer(settings.self(), tls, ca, service, log, () -> roster);
         server.limits().restrictTo(descriptors.smallPortConnections());
@@ -386,6 +370,29 @@ public final class MasterNode implements AutoCloseable {
         }
     }
 
+    /** Passes changed shared settings to everything that uses them. Runs on the loop's thread. */
+    private void followSharedSettings(ClusterState state) {
+        if (!shared.refresh(settings, state.config(), Ticker.SYSTEM.nanos())) {
+            return;
+        }
+        SharedSettings current = shared.current();
+        loop.setRuleSettings(current.rules(settings, stamps));
+        authorizer = createAuthorizer(settings, current, loop);
+        hooks.setSettings(current.hooks());
+        reports.setSettings(current.reports());
+        dns.configure(current.dns(), state);
+        metrics.updateEndpoints(state.endpoints(), current.sitesByRegion());
+    }
+
+    private boolean isDisconnected(String master) {
+        MasterAddresses addresses = settings.masters().get(master);
+        return !master.equals(settings.name()) && (addresses == null || !log.isConnected(addresses.raft()));
+    }
+
+    SharedSettingsTracker shared() {
+        return shared;
+    }
+
     /** The settings, with the current masters. Thread-safe. */
     MasterSettings settings() {
         return settings;
@@ -402,36 +409,38 @@ public final class MasterNode implements AutoCloseable {
         return maintenance == null ? null : maintenance.problem();
     }
 
-    private static Authorizer createAuthorizer(MasterSettings settings) {
-        MasterSettings.AccessSettings accessSettings = settings.security().access();
-
+    private static Authorizer createAuthorizer(MasterSettings settings, SharedSettings shared, MasterLoop loop) {
         Set<String> hosts = Stream.concat(
                         settings.masters().values().stream()
                                 .map(master -> master.admin().host().toLowerCase(Locale.ROOT)),
-                        Stream.ofNullable(settings.console().host()))
+                        Stream.ofNullable(shared.console().host()))
                 .collect(Collectors.toSet());
-        if (accessSettings != null) {
-            Path tokens = accessSettings.tokensFile();
-            return Authorizer.of(
-                    settings.security().tls() == null
-                            ? null
-                            : settings.security().tls().rules(),
-                    accessSettings.certificates(),
-                    tokens == null ? null : new TokenFile(tokens, Ticker.SYSTEM),
-                    accessSettings.anonymousMetrics(),
-                    hosts);
-        }
         TlsSettings tls = settings.security().tls();
-        if (tls != null) {
-            // A settings file cannot have TLS without roles. Settings built in code fail closed.
-            return Authorizer.of(tls.rules(), new TreeMap<>(), null, false, hosts);
+        if (tls == null) {
+            return Authorizer.allowAll(hosts);
         }
-        return Authorizer.allowAll(hosts);
+        TreeMap<String, AccessRole> roles = new TreeMap<>(shared.access().certificates());
+        TlsDirectory directory = tls.directory();
+        if (directory != null) {
+            // No change of the settings can lock out root on a master.
+            roles.put(
+                    "OU=" + new CertificateAuthority(directory, settings.clusterId(), Clock.systemUTC()).adminUnit(),
+                    AccessRole.ADMIN);
+        }
+        return Authorizer.of(
+                tls.rules(),
+                roles,
+                () -> loop.state().config().users(),
+                shared.access().anonymousMetrics(),
+                hosts);
+    }
+
+    private List<Problem> settingsProblems() {
+        return shared.problems(loop.state().config(), dns.failure());
     }
 
     private @Nullable Problem secretProblem() {
-        return ruleSettings.stamps().isEnabled()
-                        && ruleSettings.stamps().secretId().isEmpty()
+        return stamps.isEnabled() && stamps.secretId().isEmpty()
                 ? Problem.warning(
                         ProblemCode.TLS_SETTINGS_WEAK,
                         "This master has no file cluster-secret beside its key. A compromised replica can have its primary fenced, and after a restore each group that has changed waits for an operator.",
@@ -527,8 +536,8 @@ public final class MasterNode implements AutoCloseable {
     /** Runs the warm-up in the background during startup, so that it does not delay the first leader. */
     private void startWarmup() {
         DaemonThreads.create("warmup", () -> {
-                    int completed =
-                            new Warmup(ruleSettings, codec, dns::desiredRecords).run(WARMUP_SWITCHES, WARMUP_PAUSE);
+                    int completed = new Warmup(shared.current().rules(settings, stamps), codec, dns::desiredRecords)
+                            .run(WARMUP_SWITCHES, WARMUP_PAUSE);
                     LOG.info("warm-up simulated {} switches in memory, {} completed", WARMUP_SWITCHES, completed);
                     Niceness.deprioritizeCompilerThreads();
                 })
@@ -572,7 +581,6 @@ public final class MasterNode implements AutoCloseable {
         List<Problem> problems = new ArrayList<>();
         Stream.of(
                         audit.problem(),
-                        authorizer.problem(),
                         plaintextProblem(),
                         secretProblem(),
                         descriptors.problem(),
@@ -582,6 +590,7 @@ public final class MasterNode implements AutoCloseable {
                         backups.problem())
                 .filter(Objects::nonNull)
                 .forEach(problems::add);
+        problems.addAll(settingsProblems());
         problems.addAll(reports.problems());
         CertificateReloader reloader = certReloader;
         if (reloader != null) {
@@ -602,12 +611,12 @@ public final class MasterNode implements AutoCloseable {
     }
 
     /**
-     * The problems that this master reports to the leader: those that threaten the quorum or its backups.
+     * The problems that this master reports to the leader: those that threaten the quorum or its backups, and those with its settings.
      * Thread-safe; does not block.
      */
     private List<Problem> quorumProblems() {
         CertificateReloader reloader = certReloader;
-        return Stream.of(
+        Stream<Problem> own = Stream.of(
                         plaintextProblem(),
                         secretProblem(),
                         log.diskProblem(),
@@ -615,8 +624,8 @@ public final class MasterNode implements AutoCloseable {
                         descriptors.problem(),
                         backups.problem(),
                         reloader == null ? null : reloader.expiry())
-                .filter(Objects::nonNull)
-                .toList();
+                .filter(Objects::nonNull);
+        return Stream.concat(own, settingsProblems().stream()).toList();
     }
 
     /** This master's own problems and, on the leader, those reported by the followers. Thread-safe. */
@@ -700,21 +709,21 @@ public final class MasterNode implements AutoCloseable {
 
     private final class LoopObserver implements MasterLoop.Observer {
         private boolean isLeader;
+        private CompletableFuture<Long> settingsCommit = CompletableFuture.completedFuture(0L);
 
         @Override
         public void onApplied(ClusterState before, ClusterState after) {
             metrics.onApplied(before, after, MasterLoop.newEvents(before, after), isLeader);
             audit.offer(after.recentEvents());
             onRoster(after.enrollments().roster());
+            followSharedSettings(after);
             admission.onApplied(before, after);
             dns.onApplied(after);
             if (!before.endpoints().equals(after.endpoints())) {
                 endpointChecker.setEndpoints(after.endpoints());
-                metrics.updateEndpoints(after.endpoints(), settings.sitesByRegion());
+                metrics.updateEndpoints(after.endpoints(), shared.current().sitesByRegion());
             }
-            if (hooks != null) {
-                hooks.startDueHooks(after);
-            }
+            hooks.startDueHooks(after);
             if (isLeader) {
                 dns.publishChanges(before, after);
             }
@@ -732,24 +741,35 @@ public final class MasterNode implements AutoCloseable {
             isLeader = leading;
             leaderSinceMillis = leading ? System.currentTimeMillis() : 0;
             metrics.setLeader(leading);
-            if (hooks != null) {
-                hooks.setLeader(leading);
-                hooks.startDueHooks(state);
-            }
+            hooks.setLeader(leading);
+            hooks.startDueHooks(state);
             dns.onLeadershipChanged(leading, state);
+            logOwnSettings();
+        }
+
+        private void logOwnSettings() {
+            LongFunction<LogEntry> entry =
+                    isLeader ? shared.leaderEntry(loop.state().config()) : null;
+            if (entry != null && settingsCommit.isDone()) {
+                settingsCommit = loop.commit(entry).whenComplete((index, failure) -> {
+                    if (failure != null) {
+                        LOG.info("this master's settings are not logged yet: {}", failure.getMessage());
+                    }
+                });
+            }
         }
 
         @Override
         public void onTick(Arbiter arbiter, long nowNanos) {
+            followSharedSettings(arbiter.state());
+            logOwnSettings();
             dns.tick(nowNanos);
             memberNames.tick(arbiter, nowNanos);
             endpointVotes.tick(arbiter, nowNanos);
             if (isLeader) {
                 peerProblems.tick(nowNanos);
             }
-            if (hooks != null) {
-                hooks.startDueHooks(arbiter.state());
-            }
+            hooks.startDueHooks(arbiter.state());
             admission.expireRejections(nowNanos);
             metrics.update(
                     arbiter,
@@ -801,9 +821,7 @@ public final class MasterNode implements AutoCloseable {
         backups.close();
         backupEncoder.shutdownNow();
         admission.close();
-        if (hooks != null) {
-            hooks.close();
-        }
+        hooks.close();
         if (sentinel != null) {
             sentinel.close();
         }

@@ -1,6 +1,5 @@
 package org.haarbiter.master.daemon;
 
-import io.netty.util.NetUtil;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.net.BindException;
@@ -17,14 +16,12 @@ import java.security.GeneralSecurityException;
 import java.security.KeyPair;
 import java.security.cert.X509Certificate;
 import java.time.Clock;
-import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Base64;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.TreeMap;
 import java.util.concurrent.Callable;
 import org.haarbiter.common.join.JoinClient;
 import org.haarbiter.common.join.JoinException;
@@ -45,8 +42,8 @@ import org.haarbiter.common.tls.Pem;
 import org.haarbiter.common.tls.TlsContext;
 import org.haarbiter.common.tls.TlsDirectory;
 import org.haarbiter.common.tls.TlsSettings;
+import org.haarbiter.dns.client.DnsNameSyntax;
 import org.haarbiter.master.core.enrollment.Enrollments;
-import org.haarbiter.master.dns.ZoneBuilder;
 import org.haarbiter.master.pki.CertificateAuthority;
 import org.haarbiter.master.pki.EnrollmentService;
 import org.haarbiter.master.raft.JraftNode;
@@ -224,7 +221,7 @@ abstract class MasterSetup implements Callable<Integer> {
         out.println("Keeping " + host.settingsFile() + " and the CA.");
     }
 
-    /** Adds this host's name, addresses and paths to the settings that all masters share, and stages them. */
+    /** Adds this host's name, addresses and paths to the keys that every master's file has, and stages them. */
     final Path stage(MasterHost host, Map<String, Object> settings, String hostAddress) throws IOException {
         InetAddress local = new InetSocketAddress(hostAddress, 0).getAddress();
         require(
@@ -252,33 +249,7 @@ abstract class MasterSetup implements Callable<Integer> {
         settings.put("data-directory", host.stateDirectory().resolve("raft").toString());
         settings.put("audit-file", host.stateDirectory().resolve("audit.jsonl").toString());
         section(settings, "tls").put("directory", host.tls().path().toString());
-        if (settings.containsKey("dns")
-                && "embedded".equals(section(settings, "dns").get("provider"))) {
-            String ip = NetUtil.toAddressString(local);
-            Map<String, Object> dns = section(settings, "dns");
-            dns.putIfAbsent("name-servers", Map.of(ZoneBuilder.ALL_MASTERS, ip));
-            Map<String, Object> server = section(dns, "server");
-            List<?> leaderListens = server.get("listen") instanceof List<?> list ? list : List.of();
-            String listen = freeAddress(
-                    ip,
-                    leaderListens.isEmpty()
-                            ? DNS_PORT
-                            : HostPort.parse(leaderListens.get(0).toString()).port());
-            server.put("listen", List.of(listen));
-            List<Object> verified = new ArrayList<>(List.of(listen));
-            if (dns.get("authoritative-servers") instanceof List<?> others) {
-                others.stream()
-                        .filter(other -> !leaderListens.contains(other) && !other.equals(listen))
-                        .forEach(verified::add);
-            }
-            dns.put("authoritative-servers", verified);
-        }
         host.createDirectories();
-        Path apiTokens = host.tls().path().resolve("api-tokens");
-        if (!Files.exists(apiTokens)) {
-            host.tls().write(apiTokens, "");
-        }
-        section(settings, "access").put("tokens-file", apiTokens.toString());
         return host.stageSettings(settings);
     }
 
@@ -385,10 +356,12 @@ abstract class MasterSetup implements Callable<Integer> {
             }
             if (existing != null) {
                 requireUnchanged("--cluster-id", clusterId, existing.clusterId());
-                requireUnchanged(
+                String initial = existing.initial().values().getOrDefault("dns.zone", "");
+                require(
+                        zone == null || DnsNameSyntax.absolute(zone).equals(DnsNameSyntax.absolute(initial)),
                         "--dns-zone",
-                        zone == null || zone.endsWith(".") ? zone : zone + ".",
-                        existing.dns() == null ? "" : existing.dns().provider().zone());
+                        zone,
+                        "omitted, because this master is already set up; run 'hactl config set dns.zone=" + zone + "'");
             }
         }
 
@@ -401,19 +374,14 @@ abstract class MasterSetup implements Callable<Integer> {
             Map<String, Object> settings = new LinkedHashMap<>();
             settings.put("cluster-id", ca.cluster());
             settings.put("timing", Map.of("profile", timing != null ? timing : "normal"));
-            settings.put("access", Map.of("certificates", Map.of("OU=" + ca.adminUnit(), "admin")));
+            String hostAddress = address != null ? address : detectAddress();
             if (zone != null) {
-                settings.put(
-                        "dns",
-                        new TreeMap<>(Map.of(
-                                "provider",
-                                "embedded",
-                                "zone",
-                                zone,
-                                "server",
-                                Map.of("zones", Map.of(zone, Map.of())))));
+                settings.put(MasterSettings.INITIAL, Map.of("dns", Map.of("zone", zone)));
             }
-            Path staged = stage(host, settings, address != null ? address : detectAddress());
+            Path staged = stage(host, settings, hostAddress);
+            if (zone != null) {
+                freeAddress(hostAddress, DNS_PORT);
+            }
             if (company != null) {
                 company.install(ca);
                 host.tls().delete(ca.rootKey());
@@ -472,7 +440,7 @@ abstract class MasterSetup implements Callable<Integer> {
         }
     }
 
-    @Command(description = "Adds this host to an arbiter cluster as a master, with a copy of the leader's settings.")
+    @Command(description = "Adds this host to an arbiter cluster as a master.")
     private static final class Join extends MasterSetup {
         @Parameters(paramLabel = "HOST:PORT", description = "The join port of any master.")
         private String master = "";

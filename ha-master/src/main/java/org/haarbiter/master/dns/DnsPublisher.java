@@ -671,9 +671,11 @@ public final class DnsPublisher implements AutoCloseable {
         }
     }
 
-    /** Stops the threads and leaves the zone unchanged. */
+    /** Stops the threads, closes the provider, and leaves the zone unchanged. Does not block. */
     @Override
     public void close() {
+        removeAll();
+        provider.close();
         timer.shutdownNow();
         workers.shutdownNow();
         checker.shutdownNow();

@@ -2,16 +2,18 @@ package org.haarbiter.master.dns;
 
 import java.util.Collections;
 import java.util.List;
-import java.util.Locale;
-import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.function.Predicate;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.MasterAddresses;
 import org.haarbiter.common.model.NameSyntax;
 import org.haarbiter.common.settings.SettingsSection;
 import org.haarbiter.dns.DnsProvider;
 import org.haarbiter.dns.DnsSettings;
+import org.haarbiter.dns.client.DnsNameSyntax;
 import org.haarbiter.dns.server.DnsServerSettings;
 import org.haarbiter.dns.server.EmbeddedDnsProvider;
 
@@ -19,43 +21,81 @@ import org.haarbiter.dns.server.EmbeddedDnsProvider;
  * The settings of a zone served by the embedded DNS server.
  *
  * @param zone the zone's name, in lower case with a trailing dot
- * @param servers the address of every authoritative server: the masters and the secondaries
+ * @param masters the address at which each master is queried, by name
  * @param server the settings of this master's DNS server
  * @param nameServers the zone's name servers, with the addresses of those that are inside the zone
  * @param sitesByRegion for each client region, the sites in order of preference for reads
  */
 public record EmbeddedDnsSettings(
         String zone,
-        List<HostPort> servers,
+        SortedMap<String, HostPort> masters,
         DnsServerSettings server,
         SortedMap<String, List<String>> nameServers,
         SortedMap<String, List<String>> sitesByRegion)
         implements DnsSettings {
+    /** The default name server, which resolves to all masters. */
+    private static final String ALL_MASTERS = "masters";
+
     private static final String EXTERNAL = "external";
     private static final Pattern IP_LITERAL = Pattern.compile("[0-9a-fA-F.:]+");
 
     public EmbeddedDnsSettings {
-        servers = List.copyOf(servers);
+        masters = Collections.unmodifiableSortedMap(new TreeMap<>(masters));
         nameServers = Collections.unmodifiableSortedMap(new TreeMap<>(nameServers));
         sitesByRegion = Collections.unmodifiableSortedMap(new TreeMap<>(sitesByRegion));
     }
 
     /**
-     * Reads the {@code dns} section of a master's settings and records errors in it.
+     * Reads the section {@code dns} and records errors in it.
      *
-     * @param name the zone's name, in any case and with or without the trailing dot
+     * @param zone the zone's name, in lower case with a trailing dot
+     * @param self the name of the master that reads it
+     * @param all the current masters, by name
      */
-    public static EmbeddedDnsSettings read(SettingsSection section, String name) {
-        String lowerCase = name.toLowerCase(Locale.ROOT);
-        String zone = lowerCase.endsWith(".") ? lowerCase : lowerCase + ".";
-        List<HostPort> servers = section.hostPorts("authoritative-servers", 1, 32);
-        SettingsSection serverSection = section.section("server");
-        DnsServerSettings server = DnsServerSettings.read(serverSection);
-        serverSection.check(
-                server.zones().keySet().equals(Set.of(zone)),
-                "zones",
-                server.zones().keySet(),
-                "must name " + zone + ", the zone of section dns, and no other");
+    public static EmbeddedDnsSettings read(
+            SettingsSection section, String zone, String self, SortedMap<String, MasterAddresses> all) {
+        int port = section.intAt("port", 53, 1, 65_535);
+        TreeMap<String, List<HostPort>> listen = new TreeMap<>();
+        all.forEach((name, master) ->
+                listen.put(name, List.of(new HostPort(master.agents().host(), port))));
+        SettingsSection listenSection = section.section("listen");
+        for (String name : listenSection.names()) {
+            List<HostPort> addresses = listenSection.hostPorts(name, 1, 16);
+            listenSection.check(
+                    addresses.stream().noneMatch(address -> address.host().matches("[0.:]+")),
+                    name,
+                    addresses,
+                    "must be specific addresses, because responses must come from the queried one");
+            // The name may be that of a master that has left, or that is about to join.
+            if (!addresses.isEmpty()) {
+                listen.replace(name, addresses);
+            }
+        }
+        TreeMap<String, HostPort> masters = new TreeMap<>();
+        listen.forEach((name, addresses) -> masters.put(name, addresses.get(0)));
+        TreeMap<String, List<String>> sites = new TreeMap<>();
+        SettingsSection regionSites = section.section("region-sites");
+        for (String region : regionSites.names()) {
+            sites.put(region, regionSites.strings(region, 1, 32, NameSyntax.NAME, "the name of a site"));
+        }
+        DnsServerSettings server = DnsServerSettings.read(
+                section.section("server"),
+                zone,
+                listen.getOrDefault(self, List.of()),
+                self,
+                List.copyOf(sites.keySet()));
+        EmbeddedDnsSettings settings =
+                new EmbeddedDnsSettings(zone, masters, server, nameServers(section, masters), sites);
+        try {
+            var unused = settings.zoneBuilder(new GroupRecordPlanner("{group}", "{group}", 1));
+        } catch (IllegalArgumentException e) {
+            section.check(false, "zone", zone, String.valueOf(e.getMessage()));
+        }
+        return settings;
+    }
+
+    private static SortedMap<String, List<String>> nameServers(
+            SettingsSection section, SortedMap<String, HostPort> masters) {
         TreeMap<String, List<String>> nameServers = new TreeMap<>();
         section.stringMap("name-servers").forEach((host, addresses) -> {
             // A name outside the zone gets no address records, so it may follow a master whose address changes.
@@ -71,24 +111,49 @@ public record EmbeddedDnsSettings(
                             + EXTERNAL + "'");
             nameServers.put(host, addressList);
         });
-        section.check(
-                !nameServers.isEmpty(),
-                "name-servers",
-                "none",
-                "must list the zone's name servers, such as {ns1: 10.0.1.11, ns2: 10.0.2.11}");
-        TreeMap<String, List<String>> sites = new TreeMap<>();
-        SettingsSection regionSites = section.section("region-sites");
-        for (String region : server.regions()) {
-            sites.put(region, regionSites.strings(region, 1, 32, NameSyntax.NAME, "the name of a site"));
-        }
         if (nameServers.isEmpty()) {
-            nameServers.put("ns", List.of("127.0.0.1"));
+            List<String> addresses = masters.values().stream()
+                    .filter(HostPort::numeric)
+                    .map(HostPort::host)
+                    .distinct()
+                    .toList();
+            if (!addresses.isEmpty()) {
+                nameServers.put(ALL_MASTERS, addresses);
+            }
+            masters.values().stream()
+                    .filter(master -> !master.numeric())
+                    .forEach(master -> nameServers.put(DnsNameSyntax.absolute(master.host()), List.of()));
         }
-        return new EmbeddedDnsSettings(zone, servers, server, nameServers, sites);
+        return nameServers;
+    }
+
+    ZoneBuilder zoneBuilder(GroupRecordPlanner planner) {
+        return new ZoneBuilder(zone, nameServers, planner, sitesByRegion);
+    }
+
+    /** The address of every authoritative server: the masters and the secondaries. */
+    public List<HostPort> servers() {
+        return Stream.concat(
+                        masters.values().stream(),
+                        server.zones().values().stream()
+                                .flatMap(each -> each.secondaries().stream())
+                                .map(DnsServerSettings.Secondary::address))
+                .distinct()
+                .toList();
     }
 
     @Override
     public DnsProvider open() {
-        return new EmbeddedDnsProvider(zone, servers);
+        return open(master -> false);
+    }
+
+    /** As {@link #open()}, but a read-back does not wait for the server of a master that this predicate, given its name, says is down. */
+    public DnsProvider open(Predicate<String> isDown) {
+        return new EmbeddedDnsProvider(
+                zone,
+                servers(),
+                address -> masters.entrySet().stream()
+                        .anyMatch(master ->
+                                master.getValue().toString().equals(address) && isDown.test(master.getKey())));
     }
 }

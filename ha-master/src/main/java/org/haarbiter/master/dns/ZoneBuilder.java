@@ -35,9 +35,6 @@ import org.slf4j.LoggerFactory;
 public final class ZoneBuilder {
     private static final Logger LOG = LoggerFactory.getLogger(ZoneBuilder.class);
 
-    /** A name server of this name resolves to the masters in the roster, whatever address the settings give it. */
-    public static final String ALL_MASTERS = "masters";
-
     /** The SOA refresh: how soon a secondary that misses a NOTIFY polls for changes. */
     private static final int REFRESH_SECONDS = 60;
 
@@ -118,14 +115,6 @@ public final class ZoneBuilder {
         putEndpoints(state, builder);
         if (!state.records().equals(previous.records())) {
             putStaticRecords(state, builder);
-        }
-        List<String> masters = state.enrollments().roster().masters().values().stream()
-                .filter(master -> master.agents().numeric())
-                .map(master -> master.agents().host())
-                .distinct()
-                .toList();
-        if (!masters.isEmpty() && contents.nameServers().contains(ALL_MASTERS)) {
-            builder.put(ALL_MASTERS, addressSets(masters, APEX_TTL_SECONDS, new TreeMap<>()));
         }
         previous = state;
         contents = builder.build();
@@ -396,8 +385,8 @@ public final class ZoneBuilder {
                 .orElse(null);
     }
 
-    /** The record sets of one name. Regional records are omitted while they have no default records. */
-    private static List<RecordSet> toRecordSets(List<StaticRecords> staticRecords) {
+    /** The record sets of one name. Regional records are omitted while they have no default records, or their region is not in the settings. */
+    private List<RecordSet> toRecordSets(List<StaticRecords> staticRecords) {
         List<RecordSet> sets = new ArrayList<>();
         for (StaticRecords defaults : staticRecords) {
             if (!defaults.region().isEmpty()) {
@@ -406,7 +395,7 @@ public final class ZoneBuilder {
             RecordType type = parseType(defaults.type());
             TreeMap<String, List<RecordData>> regional = new TreeMap<>();
             for (StaticRecords records : staticRecords) {
-                if (records.type().equals(defaults.type()) && !records.region().isEmpty()) {
+                if (records.type().equals(defaults.type()) && sitesByRegion.containsKey(records.region())) {
                     regional.put(records.region(), parseData(type, records.values()));
                 }
             }

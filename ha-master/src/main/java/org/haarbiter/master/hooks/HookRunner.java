@@ -41,7 +41,7 @@ public final class HookRunner implements AutoCloseable {
         void commit(LongFunction<LogEntry> entry);
     }
 
-    private final HookSettings settings;
+    private HookSettings settings;
     private final Listener listener;
     private final ExecutorService executor =
             Executors.newFixedThreadPool(MAX_CONCURRENT, DaemonThreads.factory("hook"));
@@ -60,6 +60,12 @@ public final class HookRunner implements AutoCloseable {
         this.listener = listener;
     }
 
+    /** Replaces the settings. A hook that is running keeps the old ones. */
+    public synchronized void setSettings(HookSettings changed) {
+        settings = changed;
+        lastSeenEvents = null;
+    }
+
     /** Records a gain or loss of leadership. */
     public synchronized void setLeader(boolean leader) {
         isLeader = leader;
@@ -69,7 +75,9 @@ public final class HookRunner implements AutoCloseable {
 
     /** Starts due hooks, up to the concurrency limit. Does not block; cheap if nothing has changed. */
     public synchronized void startDueHooks(ClusterState state) {
-        if (!isLeader || (lastSeenEvents == state.recentEvents() && !hookFinished)) {
+        if (!isLeader
+                || settings.equals(HookSettings.NONE)
+                || (lastSeenEvents == state.recentEvents() && !hookFinished)) {
             return;
         }
         lastSeenEvents = state.recentEvents();
@@ -77,27 +85,26 @@ public final class HookRunner implements AutoCloseable {
         List<HookCall> due = HookCall.due(state.groups().values());
         due.sort(Comparator.comparingLong(HookCall::index));
         startedIndexes.retainAll(due.stream().map(HookCall::index).collect(Collectors.toSet()));
+        HookSettings current = settings;
         for (HookCall call : due) {
-            if (program(call) != null
+            Path program = call.isBefore() ? current.before() : current.after();
+            if (program != null
                     && !startedIndexes.contains(call.index())
                     && busyGroups.size() < MAX_CONCURRENT
                     && busyGroups.add(call.group().name())) {
                 startedIndexes.add(call.index());
-                executor.execute(() -> run(call));
+                executor.execute(() -> run(call, program, current));
             }
         }
     }
 
-    private @Nullable Path program(HookCall call) {
-        return call.isBefore() ? settings.before() : settings.after();
-    }
-
-    private void run(HookCall call) {
-        Path program = program(call);
+    private void run(HookCall call, Path program, HookSettings current) {
         try {
-            if (program != null) {
-                reportResult(call, program, HookProcess.run(program, call.environment(), settings.timeoutMillis()));
-            }
+            reportResult(
+                    call,
+                    program,
+                    current.veto(),
+                    HookProcess.run(program, call.environment(), current.timeoutMillis()));
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt(); // this master is stopping; the next leader reruns the hook
         } finally {
@@ -108,7 +115,7 @@ public final class HookRunner implements AutoCloseable {
         }
     }
 
-    private void reportResult(HookCall call, Path program, HookProcess.Result result) {
+    private void reportResult(HookCall call, Path program, boolean veto, HookProcess.Result result) {
         boolean succeeded = result.problem().isEmpty();
         String lastLines = result.output().replace("\n", " | ");
         String text = "the hook " + call.hookName() + " the switch, " + program + ", "
@@ -119,7 +126,7 @@ public final class HookRunner implements AutoCloseable {
         String group = call.group().name();
         LOG.info("group {}, epoch {}: {}", group, call.switchInfo().epoch(), text);
         if (call.isBefore()) {
-            listener.onBeforeHookFinished(group, call.index(), succeeded || !settings.veto() ? "" : "vetoed: " + text);
+            listener.onBeforeHookFinished(group, call.index(), succeeded || !veto ? "" : "vetoed: " + text);
         }
         TreeMap<String, String> details = new TreeMap<>();
         details.put("exit_code", Integer.toString(result.exitCode()));

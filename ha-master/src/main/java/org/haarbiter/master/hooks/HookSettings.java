@@ -16,6 +16,9 @@ import org.jspecify.annotations.Nullable;
 public record HookSettings(
         @Nullable Path before, @Nullable Path after, int timeoutMillis, boolean veto, int failoverWaitMillis) {
 
+    /** No hook is run. */
+    public static final HookSettings NONE = new HookSettings(null, null, 10_000, true, 0);
+
     /**
      * The hook timeouts for the rules. The wait allows for an earlier hook of the same group that must finish first.
      */

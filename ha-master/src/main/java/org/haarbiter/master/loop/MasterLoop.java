@@ -697,4 +697,9 @@ public final class MasterLoop implements LogListener, AutoCloseable {
         masters = newMasters;
         arbiter.setMasters(newMasters);
     }
+
+    /** Replaces the settings of the rules; see {@link Arbiter#setSettings}. Call on the loop's thread. */
+    public void setRuleSettings(RuleSettings changed) {
+        arbiter.setSettings(changed);
+    }
 }

@@ -123,6 +123,7 @@ public final class CaMaintenance implements AutoCloseable {
             // A restored log lacks the revocations after its backup. The file never loses one.
             service.restoreRevocations(name, ca.files().roster().revokedKeys());
             service.reconcileRoster();
+            service.reconcileWriteName();
             service.advancePasswords();
         }
     }

@@ -14,6 +14,7 @@ import java.security.spec.X509EncodedKeySpec;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HexFormat;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -25,6 +26,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.haarbiter.common.api.CommandResult;
 import org.haarbiter.common.api.EnrollmentsView;
@@ -35,6 +37,7 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MasterAddresses;
 import org.haarbiter.common.model.NameSyntax;
 import org.haarbiter.common.model.PasswordTask;
+import org.haarbiter.common.model.Roster;
 import org.haarbiter.common.model.text.EnumLabels;
 import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.protocol.InitialTokenMessage;
@@ -80,15 +83,15 @@ public final class EnrollmentService {
     private final TlsContext tls;
     private final MasterLoop loop;
     private final ReplicatedLog log;
-    private final String settings;
-    private final Function<String, List<String>> writeNames;
+    private final Map<?, ?> settings;
+    private final Supplier<String> writeName;
     private final Function<HostPort, CompletableFuture<CommandResult>> addVoter;
 
     /**
      * Creates the service.
      *
      * @param settings the text of this master's settings file
-     * @param writeNames the host names by which clients reach a group's primary
+     * @param writeName the current value for {@link Roster#writeName}
      * @param addVoter adds the master with this Raft address to the quorum
      */
     public EnrollmentService(
@@ -97,14 +100,14 @@ public final class EnrollmentService {
             MasterLoop loop,
             ReplicatedLog log,
             String settings,
-            Function<String, List<String>> writeNames,
+            Supplier<String> writeName,
             Function<HostPort, CompletableFuture<CommandResult>> addVoter) {
         this.ca = ca;
         this.tls = tls;
         this.loop = loop;
         this.log = log;
-        this.settings = settings;
-        this.writeNames = writeNames;
+        this.settings = (Map<?, ?>) new Load(LoadSettings.builder().build()).loadFromString(settings);
+        this.writeName = writeName;
         this.addVoter = addVoter;
     }
 
@@ -154,7 +157,7 @@ public final class EnrollmentService {
         return JoinResponse.newBuilder()
                 .setGroup(token.group())
                 .setAdopted(loop.state().group(token.group()) != null)
-                .setSettings(token.group().isEmpty() ? settings : "");
+                .setSettings(token.group().isEmpty() ? commonKeys() : "");
     }
 
     JoinResponse.Builder enrollAgent(Token token, JoinRequest request, InetAddress source)
@@ -377,7 +380,10 @@ public final class EnrollmentService {
         PublicKey key = KeyFactory.getInstance("RSA")
                 .generatePublic(new X509EncodedKeySpec(request.getPublicKey().toByteArray()));
         CertificateNames names = CertificateNames.of(agent);
-        List<String> hosts = Stream.of(names.addresses(), names.names(), writeNames.apply(group))
+        List<String> hosts = Stream.of(
+                        names.addresses(),
+                        names.names(),
+                        List.of(writeName.get().replace("{group}", group)))
                 .flatMap(List::stream)
                 .filter(Enrollments.HOST.asMatchPredicate())
                 .toList();
@@ -453,6 +459,16 @@ public final class EnrollmentService {
         }
     }
 
+    /** Tells the agents of a new write name, so that they replace their database certificates. Leader only. */
+    void reconcileWriteName() throws JoinRejectedException {
+        String current = writeName.get();
+        // A master that finds itself missing from a roster would wait to be added.
+        if (!state().roster().masters().isEmpty()
+                && !current.equals(state().roster().writeName())) {
+            await(loop.commit(millis -> new EnrollmentEntries.WriteNameChanged(current, millis)));
+        }
+    }
+
     static Holder holder(
             String group,
             String name,
@@ -501,12 +517,25 @@ public final class EnrollmentService {
     }
 
     private String timingSection() {
-        Object timing = ((Map<?, ?>) new Load(LoadSettings.builder().build()).loadFromString(settings)).get("timing");
+        Object timing = settings.get("timing");
+        return toYaml(timing == null ? Map.of() : timing);
+    }
+
+    /** The keys of this master's file that a new master needs before it has the log, or without which it would be less secure. */
+    private String commonKeys() {
+        Map<Object, Object> common = new LinkedHashMap<>(settings);
+        common.keySet()
+                .retainAll(Set.of(
+                        "cluster-id", "timing", "on-quorum-loss", "tls", "sentinel-credentials-file", "sentinel-tls"));
+        return toYaml(common);
+    }
+
+    private static String toYaml(Object value) {
         return new Dump(DumpSettings.builder()
                         .setDefaultFlowStyle(FlowStyle.FLOW)
                         .setSplitLines(false)
                         .build())
-                .dumpToString(timing == null ? Map.of() : timing)
+                .dumpToString(value)
                 .strip();
     }
 

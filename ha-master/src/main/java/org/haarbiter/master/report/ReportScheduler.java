@@ -80,8 +80,11 @@ public final class ReportScheduler implements AutoCloseable {
 
     private record Failure(Problem problem, int delaySeconds, long retryNanos) {}
 
-    private final ReportSettings settings;
-    private final List<ReportChannel> channels;
+    /** A copy of {@code latestSettings} that does not change during a run. */
+    private ReportSettings settings;
+
+    private volatile ReportSettings latestSettings;
+    private volatile List<ReportChannel> channels;
     private final CapacityTracker capacity;
     private final Context context;
     private final Ticker ticker;
@@ -115,6 +118,7 @@ public final class ReportScheduler implements AutoCloseable {
             Context context,
             Ticker ticker) {
         this.settings = settings;
+        this.latestSettings = settings;
         this.channels = channels;
         this.capacity = capacity;
         this.context = context;
@@ -134,6 +138,12 @@ public final class ReportScheduler implements AutoCloseable {
         return channels;
     }
 
+    /** Replaces the settings, and retries failed deliveries at the next run. Thread-safe; does not block. */
+    public void setSettings(ReportSettings changed) {
+        channels = channels(changed);
+        latestSettings = changed;
+    }
+
     /** Starts the periodic checks. */
     public void start() {
         var unused = executor.scheduleWithFixedDelay(
@@ -142,6 +152,10 @@ public final class ReportScheduler implements AutoCloseable {
 
     /** Records the usage and sends the reports that are due. Not thread-safe. */
     void runDueTasks(Instant now) {
+        if (!settings.equals(latestSettings)) {
+            settings = latestSettings;
+            failures.clear();
+        }
         LocalDate today = now.atZone(settings.zone()).toLocalDate();
         try {
             resetPeaksIfRecorded();
@@ -301,9 +315,10 @@ public final class ReportScheduler implements AutoCloseable {
      * @return accepted only if every channel confirmed the report in time; fails if this master does not lead
      */
     public CompletableFuture<CommandResult> sendNow(AdminCommand.SendReport command, long nowMillis) {
-        if (channels.isEmpty()) {
+        List<ReportChannel> current = channels;
+        if (current.isEmpty()) {
             return rejected(
-                    "the leader's settings have neither reports.mail nor reports.webhook. Add one and restart the masters.");
+                    "the shared settings have neither reports.mail nor reports.webhook. Add one with 'hactl config set'.");
         }
         if (!commandRunning.compareAndSet(false, true)) {
             return rejected("the previous send-report is still waiting for a server. Retry in a minute.");
@@ -316,14 +331,14 @@ public final class ReportScheduler implements AutoCloseable {
                 .thenApply(report -> new ReportChannel.Delivery(
                         report.cluster() + "-manual-" + nowMillis, "report on request", fromMillis, report));
         List<CompletableFuture<String>> errors = new ArrayList<>();
-        for (ReportChannel channel : channels) {
+        for (ReportChannel channel : current) {
             errors.add(built.thenApplyAsync(delivery -> sendOnRequest(channel, delivery), commandExecutor));
         }
         return CompletableFuture.allOf(errors.toArray(CompletableFuture<?>[]::new))
                 .whenComplete((done, failure) -> commandRunning.set(false))
                 .thenApply(done -> true)
                 .completeOnTimeout(false, COMMAND_TIMEOUT_SECONDS, TimeUnit.SECONDS)
-                .thenApply(finished -> summarize(errors, audited.getNow(0L)));
+                .thenApply(finished -> summarize(current, errors, audited.getNow(0L)));
     }
 
     /** Returns the error; empty if the report was accepted. */
@@ -336,7 +351,8 @@ public final class ReportScheduler implements AutoCloseable {
         return error;
     }
 
-    private CommandResult summarize(List<CompletableFuture<String>> errors, long index) {
+    private static CommandResult summarize(
+            List<ReportChannel> channels, List<CompletableFuture<String>> errors, long index) {
         List<String> results = new ArrayList<>();
         boolean delivered = true;
         for (int i = 0; i < channels.size(); i++) {

@@ -20,6 +20,7 @@ import org.haarbiter.master.core.state.AcknowledgedWarnings;
 import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ChangeHistory;
 import org.haarbiter.master.core.state.ClusterState;
+import org.haarbiter.master.core.state.Configuration;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -58,7 +59,8 @@ class AuditHistoryTest {
                         .toList(),
                 Enrollments.NONE,
                 new TreeMap<>(),
-                AcknowledgedWarnings.NONE);
+                AcknowledgedWarnings.NONE,
+                Configuration.NONE);
     }
 
     @Test

@@ -36,6 +36,8 @@ import org.haarbiter.master.core.state.AckRole;
 import org.haarbiter.master.core.state.Change;
 import org.haarbiter.master.core.state.ChangeEntries;
 import org.haarbiter.master.core.state.ClusterState;
+import org.haarbiter.master.core.state.ConfigEntries;
+import org.haarbiter.master.core.state.Configuration;
 import org.haarbiter.master.core.state.Detection;
 import org.haarbiter.master.core.state.DnsEntries;
 import org.haarbiter.master.core.state.DrillPolicy;
@@ -458,6 +460,16 @@ class StateCodecTest {
         entries.add(new PasswordEntries.PasswordConfirmed(
                 "g", "b", new GroupPassword.Progress(5, PasswordTask.Step.CREATE), 19));
         entries.add(new PasswordEntries.PasswordAdvanced("g", List.of("a"), 19));
+        entries.add(new EnrollmentEntries.WriteNameChanged("{group}-rw.db.example", 19));
+        entries.add(new ConfigEntries.Initialized(new TreeMap<>(Map.of("dns.zone", "a")), 20));
+        entries.add(new ConfigEntries.LeaderSettingsRecorded(new TreeMap<>(Map.of("timing.lease-millis", "3000")), 20));
+        entries.add(new ChangeEntries.ChangeRequested(
+                new Change.Request("set-config", "", "me", "why", "done", 0),
+                false,
+                new ConfigEntries.Changed(1, new TreeMap<>(Map.of("dns.zone", "b")), "me", "why", 20)));
+        entries.add(new ConfigEntries.Changed(2, new TreeMap<>(), "me", "why", 20));
+        entries.add(new ConfigEntries.UserAdded("ann", new Configuration.User("admin", "00"), "me", "new", 20));
+        entries.add(new ConfigEntries.UserRemoved("ann", "me", "left", 20));
         return entries;
     }
 

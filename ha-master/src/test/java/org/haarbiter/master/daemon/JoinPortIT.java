@@ -24,6 +24,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Random;
 import java.util.TreeMap;
@@ -415,6 +416,33 @@ class JoinPortIT {
         assertThat(List.of(first, renewed, kept)).filteredOn(crl::isRevoked).containsExactly(first, renewed);
         Files.delete(files("a").databaseCertificate());
         assertThatThrownBy(() -> certifyDatabase("a")).isInstanceOf(JoinException.class);
+    }
+
+    @Test
+    void databaseCertificateFollowsTheWriteName() throws Exception {
+        try (InitializedMaster later = InitializedMaster.start(directory.resolve("later"), 3, "init")) {
+            JoinClient.connect(later.join, later.token(group))
+                    .enrollAgent("a", List.of(host), files("a").path());
+            DatabaseCertificateRenewer renewer = new DatabaseCertificateRenewer(tls("a"), files("a"), host);
+            X509Certificate agent = CaCertificates.leaf(files("a").certificate());
+            renewer.check(files("a").roster(), agent, Instant.now());
+            for (String zone : List.of("first.example", "second.example")) {
+                later.execute(new AdminCommand.SetConfig(
+                        new TreeMap<>(Map.of("dns.zone", zone, "dns.port", "15353")), 0, "alice", "test"));
+                Roster roster = Eventually.await("the roster", InitializedMaster.TIMEOUT)
+                        .until(
+                                later.ca.files()::roster,
+                                stored -> stored.writeName().endsWith(zone));
+                files("a").update(roster);
+                renewer.check(roster, agent, Instant.now());
+                X509Certificate issued = CaCertificates.leaf(files("a").databaseCertificate());
+                assertThat(CertificateNames.of(issued).names()).contains(group + "-rw." + zone);
+
+                assertThat(certifyDatabase("a"))
+                        .as("after a restart of the agent")
+                        .isEqualTo(issued);
+            }
+        }
     }
 
     @Test

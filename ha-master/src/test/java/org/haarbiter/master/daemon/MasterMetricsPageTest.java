@@ -66,7 +66,7 @@ class MasterMetricsPageTest {
                 () -> new Staleness(0, 0))) {
             MetricsPage.check(
                     "## Embedded DNS server",
-                    new DnsServerCollector(server)
+                    new DnsServerCollector(() -> server)
                             .collect().stream()
                                     .map(family -> MetricsPage.row(family.name, family.type, family.help, family))
                                     .toList());

@@ -8,19 +8,18 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
-import java.util.TreeMap;
 import java.util.regex.Pattern;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.settings.SettingsException;
+import org.haarbiter.common.settings.SettingsReader;
 import org.haarbiter.common.tls.CertificateNames;
 import org.haarbiter.common.tls.IdentityRules;
 import org.haarbiter.dns.DnsSettings;
+import org.haarbiter.dns.rfc2136.Rfc2136Settings;
 import org.haarbiter.dns.zonefile.ZoneFileSettings;
-import org.haarbiter.master.admin.AccessRole;
 import org.haarbiter.master.core.observed.DefaultPolicies;
 import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
@@ -44,6 +43,8 @@ class MasterSettingsTest {
               m3: {raft: "10.0.3.11:7101", agents: "10.0.3.11:7201", admin: "10.0.3.11:7301"}
             """;
 
+    private static final String ADMIN = "initial-settings: {access: {certificates: {alice: admin}}}\n";
+
     @TempDir
     Path directory;
 
@@ -65,63 +66,65 @@ class MasterSettingsTest {
         return MasterSettings.read(file);
     }
 
+    private SharedSettings shared(String yaml) throws IOException {
+        MasterSettings local =
+                read(MASTERS, "m1", "files-directory: .\nzone-file: {path: /names, reload-command: rndc reload}\n");
+        return SettingsReader.text("shared", yaml).read(root -> SharedSettings.read(root, local));
+    }
+
     private Policy redisPolicy(String extraYaml) throws IOException {
-        return read(MASTERS, "m1", extraYaml).decisions().policies().asynchronous();
+        return shared(extraYaml).decisions().policies().asynchronous();
     }
 
     @Test
     void consoleLinksMustBeHttpUrls() throws IOException {
-        assertThat(read(MASTERS, "m1", "console: {address: \"https://Arbiter.example:7301\"}")
+        assertThat(shared("console: {address: \"https://Arbiter.example:7301\"}")
                         .console()
                         .host())
                 .isEqualTo("arbiter.example");
-        assertThatThrownBy(() -> read(MASTERS, "m1", "console: {links: {Logs: \"javascript:alert(1)\"}}"))
+        assertThatThrownBy(() -> shared("console: {links: {Logs: \"javascript:alert(1)\"}}"))
                 .hasMessageContaining("for Logs (must begin with http:// or https://");
-        assertThatThrownBy(() -> read(MASTERS, "m1", "console: {links: {Logs: \"https://logs/{host}\"}}"))
+        assertThatThrownBy(() -> shared("console: {links: {Logs: \"https://logs/{host}\"}}"))
                 .hasMessageContaining("may contain {group}, {member} and {site}");
     }
 
     @Test
     void rebuildBandwidthIsDividedBetweenSlots() throws IOException {
-        MasterSettings.DecisionSettings decisions = read(
-                        MASTERS, "m1", "rebuild: {policy: automatic, max-concurrent: 3, max-mib-per-second: 100}")
+        SharedSettings.Decisions decisions = shared(
+                        "rebuild: {policy: automatic, max-concurrent: 3, max-mib-per-second: 100}")
                 .decisions();
         assertThat(decisions.policies().semiSync().rebuild()).isEqualTo(RebuildPolicy.AUTOMATIC);
         assertThat(decisions.policies().namesRebuild()).isTrue();
-        assertThat(read(MASTERS, "m1", "rebuild: {max-concurrent: 3}")
-                        .decisions()
-                        .policies()
-                        .namesRebuild())
+        assertThat(shared("rebuild: {max-concurrent: 3}").decisions().policies().namesRebuild())
                 .isFalse();
         assertThat(decisions.rebuilds().slotMibPerSecond()).isEqualTo(33);
-        assertThatThrownBy(() -> read(MASTERS, "m1", "rebuild: {max-mib-per-second: 3}"))
-                .hasMessageContaining("must be at least 4");
+        assertThatThrownBy(() -> shared("rebuild: {max-mib-per-second: 3}")).hasMessageContaining("must be at least 4");
     }
 
     @Test
     void sampleFileIsValid() throws IOException {
-        String sample = Files.readString(Path.of("..", "conf", "ha-master.yaml"));
-        Path key = directory.resolve("zone-key.yaml");
-        writeSecret(key, "user: arbiter\npassword: \"c2VjcmV0\"\n");
-        Path file = directory.resolve("ha-master.yaml");
-        Files.writeString(file, sample.replace("/etc/ha-arbiter/zone-key.yaml", key.toString()));
-        MasterSettings settings = MasterSettings.read(file);
+        MasterSettings settings = MasterSettings.read(Path.of("..", "conf", "ha-master.yaml"));
+
         assertThat(settings.masters()).containsOnlyKeys("m1", "m2", "m3");
         assertThat(settings.security().tls()).isNotNull();
         assertThat(settings.sentinel()).isNull();
-        assertThat(settings.decisions().policies().semiSync()).isEqualTo(Policy.LOSSLESS);
+        assertThat(shared(sharedSample()).decisions().policies().semiSync()).isEqualTo(Policy.LOSSLESS);
     }
 
     /** Uncomments each provider's section of the sample. */
     @Test
     void dnsProviderSamplesAreValid() throws IOException {
+        writeSecret(directory.resolve("zone-key.yaml"), "user: arbiter\npassword: c2VjcmV0\n");
+        writeSecret(directory.resolve("copy-key.yaml"), "user: copy\npassword: c2VjcmV0\n");
+        assertThat(dns(sample("rfc2136"))).isInstanceOf(Rfc2136Settings.class);
+        assertThat(dns(sample("embedded"))).isInstanceOf(EmbeddedDnsSettings.class);
         assertThat(dns(sample("zone-file")))
                 .isEqualTo(new ZoneFileSettings(
                         "db.example.",
-                        Path.of("/var/lib/ha-arbiter/names/db.example"),
+                        Path.of("/names"),
                         ZoneFileSettings.Format.ZONE,
                         "ns1.db.example. hostmaster.db.example.",
-                        List.of("rndc", "reload", "db.example"),
+                        List.of("rndc", "reload"),
                         2_000,
                         List.of(new HostPort("10.0.9.53", 53))));
     }
@@ -130,16 +133,17 @@ class MasterSettingsTest {
     void hooksSampleIsValid() throws IOException {
         Path before = Files.createFile(directory.resolve("before-switch"));
         Path after = Files.createFile(directory.resolve("after-switch"));
-        String sample = Files.readString(Path.of("..", "conf", "ha-master.yaml"));
-        String lines = sample.substring(sample.indexOf("# hooks:"), sample.indexOf("\ntiming:"))
-                .replaceAll("(?m)^# ?", "")
-                .replace("/etc/ha-arbiter/hooks", directory.toString());
-        assertThatThrownBy(() -> read(MASTERS, "m1", lines))
+        String sample = sharedSample();
+        String lines = sample.substring(sample.indexOf("# hooks:"), sample.indexOf("\n# dns:"))
+                .replaceAll("(?m)^# ?", "");
+
+        assertThatThrownBy(() -> shared(lines))
                 .isInstanceOf(SettingsException.class)
-                .hasMessageContaining("hooks.before: " + before + " (must be a file that this user may execute");
+                .hasMessageContaining(
+                        "hooks.before: " + before + " (must be a file that the master's user may execute");
         Files.setPosixFilePermissions(before, PosixFilePermissions.fromString("rwx------"));
         Files.setPosixFilePermissions(after, PosixFilePermissions.fromString("rwx------"));
-        assertThat(read(MASTERS, "m1", lines).hooks()).isEqualTo(new HookSettings(before, after, 10_000, true, 0));
+        assertThat(shared(lines).hooks()).isEqualTo(new HookSettings(before, after, 10_000, true, 0));
     }
 
     @Test
@@ -174,7 +178,6 @@ class MasterSettingsTest {
 
     @Test
     void containerSamplesUseTls() throws IOException {
-        writeSecret(directory.resolve("tokens"), "");
         for (String name : List.of("containers/ha-master.yaml", "kubernetes/masters.yaml")) {
             boolean kubernetes = name.startsWith("kubernetes");
             String sample = Files.readString(Path.of("../conf", name));
@@ -196,26 +199,45 @@ class MasterSettingsTest {
     @Test
     void tlsWithoutAccessIsRejected() throws Exception {
         String tls = "tls: {certificate: m1.crt, key: m1.key, ca: ca.crt}\n";
-        String access = "access: {certificates: {alice: admin}}\n";
-        String missing = "access: missing (must assign roles when 'tls' is set";
-        assertThat(read(MASTERS, "m1", tls + access).security().access()).isNotNull();
-        assertThatThrownBy(() -> read(MASTERS, "m1", tls)).hasMessageContaining(missing);
-        assertThatThrownBy(() -> read(MASTERS, "m1", tls + "access:\n")).hasMessageContaining("access");
-        assertThatThrownBy(() -> read(MASTERS, "m1", tls + "access: {}\n")).hasMessageContaining("access");
-        assertThatThrownBy(() -> read(MASTERS, "m1", tls.replace("}", ", admin: false}")))
-                .hasMessageContaining(missing);
+        String missing = "must give a certificate the role admin";
 
-        // A master that has run before gets no exemption.
-        Files.createFile(Files.createDirectory(directory.resolve("raft")).resolve("identity"));
+        assertThat(read(MASTERS, "m1", tls + ADMIN).security().tls()).isNotNull();
         assertThatThrownBy(() -> read(MASTERS, "m1", tls)).hasMessageContaining(missing);
+        assertThatThrownBy(() -> read(MASTERS, "m1", tls + ADMIN.replace("admin", "viewer")))
+                .hasMessageContaining(missing);
+    }
+
+    @Test
+    void sharedSettingsAreOnlyInitialOnesInTheFile() throws IOException {
+        assertThatThrownBy(() -> read(MASTERS, "m1", "durability: available\n"))
+                .hasMessageContainingAll("durability: is a shared setting", "hactl config set", "initial-settings");
+        String deletedHook = "initial-settings: {hooks: {before: deleted}}\n";
+        assertThatThrownBy(() -> read(MASTERS, "m1", deletedHook))
+                .hasMessageContaining("initial-settings.hooks.before");
+
+        Files.writeString(Files.createDirectory(directory.resolve("raft")).resolve("identity"), "format 1\n");
+        assertThat(read(MASTERS, "m1", deletedHook).initial().values()).containsEntry("hooks.before", "deleted");
+    }
+
+    @Test
+    void sharedSettingsNameNoFileOutsideTheirDirectory() {
+        for (String yaml : List.of(
+                "hooks: {before: /bin/true}",
+                "hooks: {after: ../../../../../../bin/true}",
+                "reports: {webhook: {url-file: /etc/hostname}}",
+                "dns: {zone: a, server: {keys: [{key-file: ../key}]}}")) {
+            assertThatThrownBy(() -> shared(yaml)).hasMessageContaining("(must be a file in " + directory + ")");
+        }
+        assertThatThrownBy(
+                        () -> shared("dns: {provider: zone-file, zone: a, format: hosts, reload-command: sh, file: f}"))
+                .hasMessageContainingAll("dns.reload-command: unknown", "dns.file: unknown");
     }
 
     @Test
     void rejectsSettingsThatTrustCertificatesWithoutClusterId() {
         for (String setting :
                 List.of("old-names: true", "agent-name: '{member}.{group}.example'", "master-name: '{name}.example'")) {
-            String lines = "tls: {certificate: m1.crt, key: m1.key, ca: ca.crt, " + setting
-                    + "}\naccess: {certificates: {alice: admin}}\n";
+            String lines = "tls: {certificate: m1.crt, key: m1.key, ca: ca.crt, " + setting + "}\n" + ADMIN;
             assertThatThrownBy(() -> read(MASTERS, "m1", lines))
                     .isInstanceOf(SettingsException.class)
                     .hasMessageContaining("tls." + setting.substring(0, setting.indexOf(':')));
@@ -240,58 +262,34 @@ class MasterSettingsTest {
     }
 
     @Test
-    void accessSampleIsValid() throws IOException {
-        writeSecret(directory.resolve("tokens"), "ci operator " + "0".repeat(64) + "\n");
+    void tlsSampleIsValid() throws IOException {
         String sample = Files.readString(Path.of("..", "conf", "ha-master.yaml"));
-        String lines = sample.substring(sample.indexOf("\ntls:"))
-                .replaceAll("(?m)^  # ", "  ")
-                .replace("/etc/ha-arbiter", directory.toString());
-        MasterSettings settings = read(MASTERS, "m1", lines);
+        MasterSettings settings =
+                read(MASTERS, "m1", sample.substring(sample.indexOf("\ntls:")).replaceAll("(?m)^  # ", "  "));
+
         assertThat(Objects.requireNonNull(settings.security().tls()).rules())
                 .isEqualTo(IdentityRules.DEFAULTS.withCluster(settings.clusterId()));
-        assertThat(settings.security().access())
-                .isEqualTo(new MasterSettings.AccessSettings(
-                        new TreeMap<>(Map.of(
-                                "alice",
-                                AccessRole.ADMIN,
-                                "OU=dba",
-                                AccessRole.OPERATOR,
-                                "prometheus",
-                                AccessRole.VIEWER)),
-                        directory.resolve("tokens"),
-                        false));
     }
 
     @Test
-    void reportsAccessErrors() throws IOException {
-        writeSecret(directory.resolve("tokens"), "ci root " + "0".repeat(64) + "\n");
-        String file = "tokens-file: " + directory.resolve("tokens");
-        assertThatThrownBy(() -> read(MASTERS, "m1", "access: {certificates: {alice: root}, " + file + "}\n"))
-                .isInstanceOf(SettingsException.class)
-                .hasMessageContaining("access.certificates")
-                .hasMessageContaining("alice: 'root' (must be viewer, operator or admin)")
-                .hasMessageContaining("access.tokens-file")
-                .hasMessageContaining("tokens could be intercepted");
-        assertThatThrownBy(() -> read(MASTERS, "m1", "access: {certificates: {alice: viewer}}\n"))
-                .hasMessageContaining("clients cannot present certificates");
-        assertThatThrownBy(() ->
-                        read(MASTERS.replace("10.0.1.11:7301", "127.0.0.1:7301"), "m1", "access: {" + file + "}\n"))
-                .hasMessageContaining("tokens:1: must be NAME ROLE SHA256");
-        assertThatThrownBy(() -> read(MASTERS, "m1", "access: {anonymous-metrics: true}\n"))
-                .hasMessageContaining("otherwise all access is denied");
+    void rejectsUnknownRole() {
+        assertThatThrownBy(() -> shared("access: {certificates: {alice: root}}"))
+                .hasMessageContainingAll("access.certificates", "alice: 'root' (must be viewer, operator or admin)");
     }
 
-    private String sample(String provider) throws IOException {
-        String sample = Files.readString(Path.of("..", "conf", "ha-master.yaml"));
+    private static String sharedSample() throws IOException {
+        return Files.readString(Path.of("..", "conf", "ha-master-shared.yaml")) + "\n";
+    }
+
+    private static String sample(String provider) throws IOException {
+        String sample = sharedSample();
         int from = sample.lastIndexOf("# dns:", sample.indexOf("#   provider: " + provider));
-        return sample.substring(from, sample.indexOf("\n\n", from))
-                        .replaceAll("(?m)^# ", "")
-                        .replace("/etc/ha-arbiter", directory.toString())
-                + "\n";
+        return sample.substring(from, sample.indexOf("\n\n", from)).replaceAll("(?m)^# ", "") + "\n";
     }
 
     private DnsSettings dns(String lines) throws IOException {
-        return Objects.requireNonNull(read(MASTERS, "m1", lines).dns()).provider();
+        return Objects.requireNonNull(
+                Objects.requireNonNull(shared(lines).dns()).provider());
     }
 
     @Test
@@ -312,11 +310,10 @@ class MasterSettingsTest {
                 .hasMessageContaining("dns.reload-command");
         assertThatThrownBy(() -> dns("dns: {provider: zone-file, zone: a..b, soa: ns1, format: hosts}\n"))
                 .isInstanceOf(SettingsException.class)
-                .hasMessageContaining("dns.file")
                 .hasMessageContaining("soa: 'ns1' (only valid with format zone)")
                 .hasMessageContaining("a..b");
         assertThatThrownBy(() -> dns("dns: {provider: route53, zone: db.example}\n"))
-                .hasMessageContaining("one of rfc2136, zone-file");
+                .hasMessageContaining("one of embedded, rfc2136, zone-file");
     }
 
     @Test
@@ -340,7 +337,7 @@ class MasterSettingsTest {
                 .isEqualTo(new Policy(
                         Durability.BOUNDED, 4_000, 65_536, NoSyncReplicaPolicy.WAIT, Policy.DEFAULT_PRIORITY));
         assertThat(redisPolicy("redis: {durability: available}\n").durability()).isEqualTo(Durability.AVAILABLE);
-        assertThat(read(MASTERS, "m1", "redis: {durability: available}\n")
+        assertThat(shared("redis: {durability: available}\n")
                         .decisions()
                         .policies()
                         .semiSync())
@@ -363,18 +360,14 @@ class MasterSettingsTest {
     @Test
     void parsesEmbeddedDnsServersAndRegions() throws IOException {
         Files.writeString(directory.resolve("regions"), "10.1.0.0/16 north\n");
-        EmbeddedDnsSettings embedded = Objects.requireNonNull(
-                Objects.requireNonNull(read(MASTERS, "m1", """
+        EmbeddedDnsSettings embedded =
+                Objects.requireNonNull(Objects.requireNonNull(shared("""
                         dns:
-                          provider: embedded
                           zone: DB.example
-                          authoritative-servers: ["10.0.1.11:53", "10.0.9.53:53"]
                           name-servers: {ns1: 10.0.1.11, ns2.example.: 10.0.9.53}
                           region-sites: {north: [a, b]}
                           server:
-                            listen: ["10.0.1.11:53"]
-                            zones: {db.example: {}}
-                            regions: [north]
+                            secondaries: [{address: "10.0.9.53:53"}]
                             regions-file: regions
                         """).dns()).embedded());
         assertThat(embedded.zone()).isEqualTo("db.example.");
@@ -385,21 +378,16 @@ class MasterSettingsTest {
 
     @Test
     void reportsAllEmbeddedDnsErrors() {
-        assertThatThrownBy(() -> read(MASTERS, "m1", """
+        assertThatThrownBy(() -> shared("""
                         dns:
-                          provider: embedded
                           zone: db.example
-                          authoritative-servers: ["10.0.1.11:53"]
                           name-servers: {ns1: ns.example}
                           key-file: nowhere
-                          server:
-                            listen: ["0.0.0.0:53"]
-                            zones: {other.example: {}}
+                          listen: {m2: ["0.0.0.0:53"]}
                         """))
                 .isInstanceOf(SettingsException.class)
                 .hasMessageContaining("ns1: ns.example")
                 .hasMessageContaining("0.0.0.0:53")
-                .hasMessageContaining("must name db.example., the zone of section dns")
                 .hasMessageContaining("key-file");
     }
 
@@ -433,7 +421,7 @@ class MasterSettingsTest {
     void sentinelTlsRequiresCertificateAndPassword() throws IOException {
         writeSecret(directory.resolve("sentinel.yaml"), "user: clients\npassword: secret\n");
         String login = "sentinel-credentials-file: sentinel.yaml\n";
-        String tls = "tls: {certificate: m1.crt, key: m1.key, ca: ca.crt}\naccess: {certificates: {alice: admin}}\n";
+        String tls = "tls: {certificate: m1.crt, key: m1.key, ca: ca.crt}\n" + ADMIN;
         String enabled = "sentinel-tls: true\n";
         assertThatThrownBy(() -> read(SENTINEL_MASTERS, "m1", enabled + login))
                 .hasMessageContaining("sentinel-tls: true (requires a 'tls' section");

@@ -20,7 +20,6 @@ import java.net.http.HttpResponse;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.security.MessageDigest;
 import java.util.ArrayList;
 import java.util.HexFormat;
@@ -28,7 +27,6 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
-import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -39,9 +37,8 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.tls.TestCa;
 import org.haarbiter.common.tls.TlsContext;
 import org.haarbiter.common.tls.TlsSettings;
-import org.haarbiter.master.admin.AccessRole;
-import org.haarbiter.master.admin.ConsoleSettings;
-import org.haarbiter.master.daemon.MasterSettings;
+import org.haarbiter.master.core.state.ConfigEntries;
+import org.haarbiter.master.core.state.Configuration;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer;
@@ -115,23 +112,19 @@ class AdminApiTest {
         Files.copy(alice.certificate(), directory.resolve("user-alice.crt"));
         Files.copy(alice.key(), directory.resolve("user-alice.key"));
         Files.writeString(directory.resolve("ci.token"), OPERATOR);
-        Path tokens = Files.writeString(
-                directory.resolve("tokens"),
-                "grafana viewer %s\nci operator %s\nroot admin %s\n"
-                        .formatted(sha256(VIEWER), sha256(OPERATOR), sha256(ADMIN)));
-        Files.setPosixFilePermissions(tokens, PosixFilePermissions.fromString("rw-------"));
 
         arbiter = new MemoryArbiter(directory, MemoryArbiter.RELAXED_TIMING, 3);
         arbiter.ca = ca;
         // The cluster lists itself as the remote cluster west.
-        List<HostPort> self = List.of(arbiter.addresses("m1").admin());
-        arbiter.console = new ConsoleSettings(true, "", new TreeMap<>(), new TreeMap<>(Map.of("west", self)));
-        TreeMap<String, AccessRole> roles = new TreeMap<>(Map.of("alice", AccessRole.ADMIN));
+        arbiter.setInitially(
+                "console.clusters.west.masters", "['" + arbiter.addresses("m1").admin() + "']");
         for (String master : List.of("m1", "m2", "m3")) {
-            roles.put("ha-arbiter://memory/master/" + master, AccessRole.VIEWER);
+            arbiter.setInitially("access.certificates.ha-arbiter://memory/master/" + master, "viewer");
         }
-        arbiter.access = new MasterSettings.AccessSettings(roles, tokens, false);
         arbiter.startMasters();
+        addUser("grafana", "viewer", VIEWER);
+        addUser("ci", "operator", OPERATOR);
+        addUser("root", "admin", ADMIN);
         arbiter.startAgents("orders-a", "orders-b", "orders-c");
         arbiter.awaitPrimary();
         client = HttpClient.newBuilder()
@@ -139,6 +132,15 @@ class AdminApiTest {
                 .sslContext(TlsContext.trustingContext(alice.ca()))
                 .build();
         description = send("GET", "/v1/openapi.json", VIEWER, "").json();
+    }
+
+    /** Bypasses the change history, whose IDs the examples show. */
+    private void addUser(String name, String role, String token) throws Exception {
+        Configuration.User user = new Configuration.User(role, sha256(token));
+        arbiter.master(arbiter.awaitLeader())
+                .loop()
+                .commit(millis -> new ConfigEntries.UserAdded(name, user, "test", "test", millis))
+                .join();
     }
 
     @AfterAll

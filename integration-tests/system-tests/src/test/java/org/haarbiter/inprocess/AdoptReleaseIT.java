@@ -22,7 +22,6 @@ import org.haarbiter.cli.ExitCode;
 import org.haarbiter.cli.command.Hactl;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.ServerState;
-import org.haarbiter.master.core.observed.AdoptionMode;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -41,7 +40,7 @@ class AdoptReleaseIT {
     @BeforeEach
     void startMasters() throws Exception {
         arbiter = new MemoryArbiter(directory, MemoryArbiter.RELAXED_TIMING, 3);
-        arbiter.adoption = AdoptionMode.MANUAL;
+        arbiter.setInitially("adoption", "manual");
         arbiter.startMasters();
     }
 

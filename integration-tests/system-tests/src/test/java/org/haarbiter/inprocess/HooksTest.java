@@ -7,6 +7,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
+import java.util.Objects;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.hooks.HookSettings;
@@ -38,7 +39,11 @@ class HooksTest {
     }
 
     private void start(HookSettings hooks) throws Exception {
-        arbiter.hooks = hooks;
+        arbiter.setInitially("hooks.before", Objects.toString(hooks.before(), ""));
+        arbiter.setInitially("hooks.after", Objects.toString(hooks.after(), ""));
+        arbiter.setInitially("hooks.timeout-millis", Integer.toString(hooks.timeoutMillis()));
+        arbiter.setInitially("hooks.veto", Boolean.toString(hooks.veto()));
+        arbiter.setInitially("hooks.failover-wait-millis", Integer.toString(hooks.failoverWaitMillis()));
         arbiter.startMasters();
         arbiter.startAgents("a", "b", "c", "d");
         arbiter.awaitPrimary();

@@ -28,29 +28,21 @@ import org.haarbiter.common.model.MasterAddresses;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.net.FreeEndpoint;
 import org.haarbiter.common.settings.Credentials;
+import org.haarbiter.common.settings.SettingsDocument;
 import org.haarbiter.common.settings.Timing;
 import org.haarbiter.common.systemd.SystemdNotifier;
 import org.haarbiter.common.tls.TestCa;
 import org.haarbiter.common.tls.TlsContext;
 import org.haarbiter.common.tls.TlsSettings;
 import org.haarbiter.dns.memory.MemoryDns;
-import org.haarbiter.dns.rfc2136.Rfc2136Settings;
-import org.haarbiter.master.admin.ConsoleSettings;
-import org.haarbiter.master.core.observed.AdoptionMode;
-import org.haarbiter.master.core.observed.DefaultPolicies;
-import org.haarbiter.master.core.observed.FailoverCooldown;
-import org.haarbiter.master.core.observed.MassFailureSettings;
 import org.haarbiter.master.core.observed.QuorumLossPolicy;
-import org.haarbiter.master.core.observed.RebuildLimits;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Phase;
-import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.daemon.MasterNode;
 import org.haarbiter.master.daemon.MasterSettings;
-import org.haarbiter.master.hooks.HookSettings;
 import org.haarbiter.master.raft.RaftStartException;
-import org.haarbiter.master.report.ReportSettings;
 import org.haarbiter.testkit.Polling;
+import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -80,16 +72,9 @@ final class MemoryArbiter implements AutoCloseable {
     private final TreeMap<String, AgentNode> agents = new TreeMap<>();
     private final TreeMap<String, CollectorRegistry> registries = new TreeMap<>();
 
-    /** The hooks of masters that are started later. */
-    @Nullable
-    HookSettings hooks;
-
     /** The CA for masters and agents that are started later; null disables TLS. */
     @Nullable
     TestCa ca;
-
-    /** The admin API's access rules for masters that start later; null makes every caller an admin. */
-    MasterSettings.@Nullable AccessSettings access;
 
     /** The master that is started with {@code allow-plaintext}; empty for none. */
     String plaintextMaster = "";
@@ -98,15 +83,22 @@ final class MemoryArbiter implements AutoCloseable {
     @Nullable
     Credentials sentinelTlsLogin;
 
-    /** The console settings for masters that start later. */
-    ConsoleSettings console = ConsoleSettings.DEFAULTS;
-
-    /** The adoption mode of masters that start later. */
-    AdoptionMode adoption = AdoptionMode.AUTOMATIC;
+    /** The initial settings of masters that start later. {@link #dns} replaces their DNS provider. */
+    private SettingsDocument initial = SettingsDocument.EMPTY
+            .with("adoption", "automatic")
+            .with("rebuild.policy", "manual")
+            .with("failover-cooldown.initial-millis", "0")
+            .with("access.certificates.alice", "admin")
+            .with(
+                    "dns",
+                    "{provider: rfc2136, zone: test, update-server: '127.0.0.1:53', authoritative-servers: ['127.0.0.1:53'],"
+                            + " key-file: zone-key.yaml, timeout-millis: 500, verify-interval-millis: 1000}");
 
     MemoryArbiter(Path directory, Timing timing, int masterCount) throws IOException {
         this.directory = directory;
         this.timing = timing;
+        WorkDirectories.writeSecret(
+                Files.createDirectories(directory).resolve("zone-key.yaml"), "user: key\npassword: c2VjcmV0\n");
         for (int i = 1; i <= masterCount; i++) {
             addresses.put(
                     "m" + i, new MasterAddresses(freeAddress(), freeAddress(), freeAddress(), "", freeAddress(), null));
@@ -117,6 +109,11 @@ final class MemoryArbiter implements AutoCloseable {
         return FreeEndpoint.at("127.78.0.1");
     }
 
+    /** Sets an initial setting, as {@code hactl config set} would. Files must be in the arbiter's directory. */
+    void setInitially(String key, String value) {
+        initial = initial.with(key, value);
+    }
+
     void startMasters() throws IOException, RaftStartException {
         for (String name : addresses.keySet()) {
             startMaster(name);
@@ -125,7 +122,6 @@ final class MemoryArbiter implements AutoCloseable {
 
     void startMaster(String name) throws IOException, RaftStartException {
         Path home = Files.createDirectories(directory.resolve(name));
-        HostPort zone = new HostPort("127.0.0.1", 53);
         MasterSettings settings = new MasterSettings(
                 "memory",
                 name,
@@ -137,32 +133,14 @@ final class MemoryArbiter implements AutoCloseable {
                         1_000,
                         new MasterSettings.Backups(home.resolve("backups"), 0, 1)),
                 timing,
-                new MasterSettings.DecisionSettings(
-                        DefaultPolicies.of(Policy.LOSSLESS).withAdoption(adoption),
-                        10_000,
-                        QuorumLossPolicy.PEER_LEASE,
-                        5_000,
-                        2 * timing.heartbeatTimeoutMillis(),
-                        MassFailureSettings.defaults(timing.heartbeatTimeoutMillis()),
-                        FailoverCooldown.NONE,
-                        RebuildLimits.DEFAULTS),
-                new MasterSettings.Dns(
-                        "{group}-rw",
-                        "{group}-ro",
-                        1,
-                        10_000,
-                        500,
-                        1_000,
-                        new Rfc2136Settings("test.", zone, List.of(zone), "key", "hmac-sha256", "c2VjcmV0", 1)),
+                QuorumLossPolicy.PEER_LEASE,
                 new MasterSettings.Security(
                         sentinelTlsLogin,
                         sentinelTlsLogin != null,
                         tls(name, "ip:127.78.0.1,uri:ha-arbiter://memory/master/" + name),
-                        name.equals(plaintextMaster),
-                        access),
-                hooks,
-                ReportSettings.DEFAULTS,
-                console,
+                        name.equals(plaintextMaster)),
+                new MasterSettings.LocalFiles(directory, null, List.of()),
+                initial,
                 LogSettings.DEFAULTS);
         CollectorRegistry registry = new CollectorRegistry();
         registries.put(name, registry);

@@ -225,11 +225,11 @@ public record DnsServerSettings(
                                 "must be a domain name of at most 255 bytes, with labels of 1 to 63 letters, digits, '-' or '_'"));
             }
             for (String key : zone.transferKeys()) {
-                checkKey("zones " + name + " transfer-keys", key, keys, errors);
+                checkKey("transfer-keys", key, keys, errors);
             }
             List<HostPort> seen = new ArrayList<>();
             for (Secondary secondary : zone.secondaries()) {
-                String path = "zones " + name + " secondaries " + secondary.address();
+                String path = "secondaries " + secondary.address();
                 String host = secondary.address().host();
                 if (Address.toByteArray(host, Address.IPv4) == null
                         && Address.toByteArray(host, Address.IPv6) == null) {
@@ -273,7 +273,8 @@ public record DnsServerSettings(
                     file == null
                             ? new ValidationError(
                                     "regions-file", "missing", "must map networks to the regions " + regions)
-                            : new ValidationError("regions", "none", "must list the regions used in " + file));
+                            : new ValidationError(
+                                    "regions-file", file.toString(), "needs its regions in region-sites"));
         }
     }
 
@@ -302,25 +303,21 @@ public record DnsServerSettings(
     }
 
     /**
-     * Reads a section of a settings file. On errors, records them in the section and returns valid placeholder
+     * Reads the settings of a server with one zone. On errors, records them in the section and returns valid placeholder
      * settings.
      */
-    public static DnsServerSettings read(SettingsSection section) {
+    public static DnsServerSettings read(
+            SettingsSection section, String zone, List<HostPort> listen, String serverId, List<String> regions) {
         Map<String, TsigKey> keys = keys(section);
-        SortedMap<String, Zone> zones = new TreeMap<>();
-        for (Map.Entry<String, SettingsSection> zone :
-                section.sectionMap("zones").entrySet()) {
-            zones.put(DnsNameSyntax.absolute(zone.getKey()), zone(zone.getValue()));
-        }
+        SortedMap<String, Zone> zones = new TreeMap<>(Map.of(zone, zone(section, keys)));
         SettingsSection rateSection = section.section("rate-limit");
-        List<HostPort> listen = section.hostPorts("listen", 1, 16);
         boolean regional = section.has("regions-file");
         int maxConnections = section.intAt("max-connections", 1_000, 1, 100_000);
         try {
             return new DnsServerSettings(
                     listen,
                     section.intAt("threads", 1, 1, 64),
-                    section.string("server-id", ""),
+                    serverId,
                     zones,
                     new TreeMap<>(keys),
                     new RateLimit(
@@ -334,7 +331,7 @@ public record DnsServerSettings(
                                     "max-connections-per-client", Math.min(100, maxConnections), 1, maxConnections),
                             section.intAt("idle-timeout-millis", 10_000, 100, 600_000)),
                     cookieSecret(section),
-                    section.strings("regions", 0, MAX_REGIONS, NameSyntax.NAME, "a region's name"),
+                    regions,
                     regional ? section.path("regions-file") : null,
                     networks(section, "client-subnet-from", ALL_NETWORKS));
         } catch (InvalidSettingsException e) {
@@ -369,15 +366,12 @@ public record DnsServerSettings(
         return keys;
     }
 
-    private static Zone zone(SettingsSection section) {
+    private static Zone zone(SettingsSection section, Map<String, TsigKey> keys) {
         List<Secondary> secondaries = new ArrayList<>();
         for (SettingsSection secondary : section.sections("secondaries")) {
             secondaries.add(new Secondary(secondary.hostPort("address"), secondary.string("key", "")));
         }
-        return new Zone(
-                section.strings("transfer-keys", 0, 64, NameSyntax.NAME, "the name of a key in 'keys'"),
-                networks(section, "transfer-networks", List.of()),
-                secondaries);
+        return new Zone(List.copyOf(keys.keySet()), networks(section, "transfer-networks", List.of()), secondaries);
     }
 
     private static List<Cidr> networks(SettingsSection section, String key, List<Cidr> fallback) {

@@ -361,7 +361,7 @@ final class TransferHandler implements AutoCloseable {
                     DnsWarningLog.Kind.DENIED_TRANSFER,
                     () -> "transfer of " + name + " to " + client + " denied: "
                             + (key == null ? "unsigned, and not from transfer-networks" : "signed with " + key.name())
-                            + " (transfer-keys are " + zoneSettings.transferKeys() + ")");
+                            + " (the keys are " + zoneSettings.transferKeys() + ")");
             return WireFormat.REFUSED;
         }
         if (!zones.catalog().notReadyReason().isEmpty()) {

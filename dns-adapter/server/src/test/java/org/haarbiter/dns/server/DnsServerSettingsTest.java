@@ -21,9 +21,15 @@ class DnsServerSettingsTest {
     @TempDir
     Path directory;
 
-    private DnsServerSettings read(String yaml) throws IOException {
+    private DnsServerSettings read(String yaml, String... regions) throws IOException {
         Path file = Files.writeString(directory.resolve("master.yml"), yaml);
-        return SettingsReader.file(file).read(root -> DnsServerSettings.read(root.section("dns-server")));
+        return SettingsReader.file(file)
+                .read(root -> DnsServerSettings.read(
+                        root.section("dns-server"),
+                        "db.Example",
+                        List.of(new HostPort("127.0.0.1", 5300)),
+                        "",
+                        List.of(regions)));
     }
 
     private void writeSecret(String name, String text) throws IOException {
@@ -33,12 +39,7 @@ class DnsServerSettingsTest {
 
     @Test
     void minimalSettingsUseDefaults() throws IOException {
-        DnsServerSettings settings = read("""
-                dns-server:
-                  listen: [127.0.0.1:5300]
-                  zones:
-                    db.Example: {}
-                """);
+        DnsServerSettings settings = read("");
         assertThat(settings)
                 .isEqualTo(DnsServerSettings.defaults(new HostPort("127.0.0.1", 5300), List.of("db.example.")));
         assertThat(settings.threads()).isEqualTo(1);
@@ -56,20 +57,15 @@ class DnsServerSettingsTest {
         writeSecret("cookie", "000102030405060708090A0b0c0d0e0f\n");
         DnsServerSettings settings = read("""
                 dns-server:
-                  listen: ["127.0.0.1:5300", "[::1]:5300"]
                   threads: 2
-                  server-id: m1
                   keys:
                     - key-file: key.yml
                       algorithm: hmac-sha512
-                  zones:
-                    db.example:
-                      transfer-keys: [k1]
-                      transfer-networks: [10.0.0.0/8]
-                      secondaries:
-                        - address: 10.0.0.7:53
-                          key: k1
-                        - address: 10.0.0.8:53
+                  transfer-networks: [10.0.0.0/8]
+                  secondaries:
+                    - address: 10.0.0.7:53
+                      key: k1
+                    - address: 10.0.0.8:53
                   rate-limit:
                     responses-per-second: 0
                     slip: 3
@@ -78,11 +74,9 @@ class DnsServerSettingsTest {
                   max-connections-per-client: 10
                   idle-timeout-millis: 2000
                   cookie-secret-file: cookie
-                  regions: [north, south]
                   regions-file: regions.txt
                   client-subnet-from: [10.0.0.53]
-                """);
-        assertThat(settings.listen()).containsExactly(new HostPort("127.0.0.1", 5300), new HostPort("::1", 5300));
+                """, "north", "south");
         assertThat(settings.keys()).containsOnlyKeys("k1.");
         DnsServerSettings.Zone zone = settings.zones().get("db.example.");
         assertThat(zone)
@@ -107,17 +101,14 @@ class DnsServerSettingsTest {
         writeSecret("cookie", "short");
         assertThatThrownBy(() -> read("""
                 dns-server:
-                  listen: [0.0.0.0:53]
                   threads: 0
                   keys:
                     - key-file: key.yml
                     - key-file: open.yml
-                  zones:
-                    db.example:
-                      transfer-keys: [k9]
-                      transfer-networks: [10.0.0.1/8]
-                      secondaries:
-                        - address: ns.example:53
+                  transfer-networks: [10.0.0.1/8]
+                  secondaries:
+                    - address: ns.example:53
+                      key: k9
                   rate-limit:
                     slip: 101
                   cookie-secret-file: cookie
@@ -126,18 +117,17 @@ class DnsServerSettingsTest {
                 """))
                 .isInstanceOf(SettingsException.class)
                 .hasMessageContainingAll(
-                        "listen: 0.0.0.0:53 (must be a specific local IPv4 or IPv6 address",
                         "threads: 0 (must be 1 to 64)",
                         "secret: (not base64",
                         "permissions rw-r--r--",
-                        "transfer-keys: k9. (must be a key in 'keys': there are none)",
+                        "key: k9. (must be a key in 'keys': there are none)",
                         "10.0.0.1/8",
                         "must be the first address of the network",
                         "secondaries ns.example:53",
                         "slip: 101 (must be 0 to 100)",
                         "cookie-secret-file",
                         "must contain exactly 32 hexadecimal digits",
-                        "regions: none (must list the regions used in",
+                        "needs its regions in region-sites",
                         "colour: unknown")
                 .hasMessageNotContaining("not!base64");
     }

@@ -56,6 +56,10 @@ public final class ChangeCommands {
         Setting before = change.reversible() ? change.before() : null;
         if (before instanceof Setting.GroupPolicy old && change.after() instanceof Setting.GroupPolicy current) {
             return new AdminCommand.SetPolicy(old.group(), patch(current.policy(), old.policy()), actor, reason);
+        } else if (before instanceof Setting.Shared old && change.after() instanceof Setting.Shared current) {
+            TreeMap<String, String> values = new TreeMap<>(old.values());
+            current.values().keySet().forEach(key -> values.putIfAbsent(key, ""));
+            return new AdminCommand.SetConfig(values, 0, actor, reason);
         } else if (before instanceof Setting.Primary old) {
             return new AdminCommand.Switchover(old.group(), old.member(), 0, 0, actor, reason);
         } else if (before instanceof Setting.TrafficRule old) {

@@ -86,6 +86,9 @@ public final class CommandTable {
             onState(AdminCommand.SetEndpoints.class, EndpointCommands::set).checking(CommandArguments::endpointGroup),
             onState(AdminCommand.CreateToken.class, EnrollmentCommands::createToken)
                     .checking(EnrollmentCommands::checkToken),
+            onState(AdminCommand.SetConfig.class, ConfigCommands::set),
+            onState(AdminCommand.AddUser.class, ConfigCommands::addUser).checking(ConfigCommands::checkUser),
+            onState(AdminCommand.RemoveUser.class, ConfigCommands::removeUser),
             onState(AdminCommand.RevokeToken.class, EnrollmentCommands::revokeToken),
             onState(AdminCommand.RevokeCertificate.class, EnrollmentCommands::revokeCertificate),
             onState(AdminCommand.RotatePassword.class, EnrollmentCommands::rotatePassword),

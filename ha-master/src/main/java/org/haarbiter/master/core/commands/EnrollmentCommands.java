@@ -138,7 +138,7 @@ final class EnrollmentCommands {
         return Objects.requireNonNullElse(command.hosts(), List.of());
     }
 
-    private static void require(boolean valid, String field, @Nullable Object value, String expected) {
+    static void require(boolean valid, String field, @Nullable Object value, String expected) {
         if (!valid) {
             throw new InvalidCommandException(field, value + " (must be " + expected + ")");
         }

@@ -47,7 +47,8 @@ final class FreezePolicy {
         } else if (command instanceof AdminCommand.Adopt || command instanceof AdminCommand.Release) {
             return state.runningTransition(entry.group()) == null;
         }
-        return command instanceof AdminCommand.SetRecords
+        return command instanceof AdminCommand.SetConfig
+                || command instanceof AdminCommand.SetRecords
                 || command instanceof AdminCommand.RemoveRecords
                 || command instanceof AdminCommand.RemoveEndpoints
                 || command instanceof AdminCommand.Failback

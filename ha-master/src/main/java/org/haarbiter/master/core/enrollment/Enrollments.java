@@ -211,7 +211,18 @@ public record Enrollments(
         return new Enrollments(
                 tokens,
                 holders,
-                new Roster(Math.max(roster.version() + 1, timestampMillis), voters, removed, revoked),
+                new Roster(
+                        Math.max(roster.version() + 1, timestampMillis), voters, removed, revoked, roster.writeName()),
+                passwords);
+    }
+
+    /** The state whose roster has this write name. */
+    public Enrollments withWriteName(String writeName, long timestampMillis) {
+        long version = Math.max(roster.version() + 1, timestampMillis);
+        return new Enrollments(
+                tokens,
+                holders,
+                new Roster(version, roster.masters(), roster.removed(), roster.revokedKeys(), writeName),
                 passwords);
     }
 

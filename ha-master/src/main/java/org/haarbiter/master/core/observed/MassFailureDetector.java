@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
 public final class MassFailureDetector {
     private record PeerResponse(PeerLivenessReport livenessReport, long requestedNanos, long respondedNanos) {}
 
-    private final RuleSettings settings;
+    private RuleSettings settings;
     private QuorumTopology masters;
     private SortedSet<String> inOtherSites;
     private final TreeMap<String, PeerResponse> responses = new TreeMap<>();
@@ -194,5 +194,10 @@ public final class MassFailureDetector {
     public void setMasters(QuorumTopology newMasters) {
         masters = newMasters;
         inOtherSites = newMasters.inOtherSites();
+    }
+
+    /** Replaces the settings after a change of the shared ones. */
+    public void setSettings(RuleSettings changed) {
+        settings = changed;
     }
 }

@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
 public final class SwitchLimiter {
     private record Slot(String site, long sinceNanos) {}
 
-    private final RuleSettings settings;
+    private RuleSettings settings;
     private final TreeMap<String, Slot> slots = new TreeMap<>();
 
     /** The groups in a switchover. They do not take slots from groups that have lost their primary. */
@@ -117,5 +117,10 @@ public final class SwitchLimiter {
                 ? inSite + " groups of site " + (site.isEmpty() ? "''" : site)
                         + " are already switching, which is the concurrency limit"
                 : null;
+    }
+
+    /** Replaces the settings after a change of the shared ones. */
+    public void setSettings(RuleSettings changed) {
+        settings = changed;
     }
 }

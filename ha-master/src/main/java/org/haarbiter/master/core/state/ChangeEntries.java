@@ -46,6 +46,9 @@ public final class ChangeEntries {
             String problem = undo
                     ? state.changes().undoProblem(request.undoes(), state)
                     : planned ? state.changes().freezeProblem(timestampMillis()) : null;
+            if (problem == null) {
+                problem = entry.conflict(state);
+            }
             if (problem != null) {
                 return reject(state, index, problem);
             }

@@ -99,8 +99,8 @@ public record ChangeHistory(List<Change> entries, @Nullable Pause freeze) {
         }
         return change.request().command().equals(ChangeEntries.ReleaseMarked.COMMAND)
                 ? "it is a release marker (roll the release back with your deployment tool)"
-                : "'" + change.request().command() + "' has no undo (only changes of policy, DNS records, endpoints"
-                        + " and traffic classes, and completed switchovers, have one)";
+                : "'" + change.request().command() + "' has no undo (only changes of policy, DNS records, endpoints,"
+                        + " traffic classes and shared settings, and completed switchovers, have one)";
     }
 
     private @Nullable String supersession(Change change, Setting.Restorable after, ClusterState state) {

@@ -35,6 +35,7 @@ import org.pcollections.TreePMap;
  * @param enrollments the join tokens, the issued certificates and the roster
  * @param transitions the latest adoption or release of each group, by name
  * @param acknowledged the warnings that operators have accepted
+ * @param config the shared settings and the users
  */
 public record ClusterState(
         SortedMap<String, Group> groups,
@@ -51,7 +52,8 @@ public record ClusterState(
         List<AuditEvent> recentEvents,
         Enrollments enrollments,
         SortedMap<String, Transition> transitions,
-        AcknowledgedWarnings acknowledged) {
+        AcknowledgedWarnings acknowledged,
+        Configuration config) {
 
     /** The number of audit events kept in the state, so that a master restored from a snapshot has them. */
     public static final int MAX_RECENT_EVENTS = 2_000;
@@ -85,7 +87,8 @@ public record ClusterState(
                 List.of(),
                 Enrollments.NONE,
                 new TreeMap<>(),
-                AcknowledgedWarnings.NONE);
+                AcknowledgedWarnings.NONE,
+                Configuration.NONE);
     }
 
     /** The group, or null. */
@@ -481,6 +484,18 @@ public record ClusterState(
         return next.build();
     }
 
+    ClusterState withConfig(Configuration changed, AuditEvent event) {
+        return withConfig(changed, event.index()).withEvent(event);
+    }
+
+    /** For a change that is not audited. */
+    ClusterState withConfig(Configuration changed, long index) {
+        Builder next = new Builder(this);
+        next.dnsIndex = changed.dnsSettings().equals(config.dnsSettings()) ? dnsIndex : Math.max(index, dnsIndex + 1);
+        next.config = changed;
+        return next.build();
+    }
+
     private List<AuditEvent> eventsWith(AuditEvent event) {
         List<AuditEvent> events = new ArrayList<>(recentEvents.size() + 1);
         events.addAll(
@@ -526,6 +541,7 @@ public record ClusterState(
         Enrollments enrollments;
         SortedMap<String, Transition> transitions;
         AcknowledgedWarnings acknowledged;
+        Configuration config;
 
         Builder(ClusterState original) {
             this.groups = original.groups;
@@ -543,6 +559,7 @@ public record ClusterState(
             this.enrollments = original.enrollments;
             this.transitions = original.transitions;
             this.acknowledged = original.acknowledged;
+            this.config = original.config;
         }
 
         ClusterState build() {
@@ -561,7 +578,8 @@ public record ClusterState(
                     recentEvents,
                     enrollments,
                     transitions,
-                    acknowledged);
+                    acknowledged,
+                    config);
         }
     }
 }

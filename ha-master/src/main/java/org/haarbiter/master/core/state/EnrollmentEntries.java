@@ -155,6 +155,19 @@ public final class EnrollmentEntries {
         }
     }
 
+    /** The leader has found that the roster's write name differs from the shared settings. */
+    @LogEntry.Kind("write-name-changed")
+    public record WriteNameChanged(String writeName, long timestampMillis) implements AtAnyEpoch {
+        @Override
+        public ClusterState applyTo(ClusterState state, long index) {
+            String text =
+                    "database certificates get " + (writeName.isEmpty() ? "no write name" : "the name " + writeName);
+            return state.withEnrollments(
+                    state.enrollments().withWriteName(writeName, timestampMillis),
+                    event(index, this, 0, "write-name-changed", "arbiter", text, details()));
+        }
+    }
+
     /** The leader has found that the roster differs from Raft's members, whose Raft addresses these are. */
     @LogEntry.Kind("roster-changed")
     public record RosterChanged(List<HostPort> members, long timestampMillis) implements AtAnyEpoch {

@@ -76,6 +76,7 @@ public sealed interface LogEntry permits LogEntry.OfGroup, LogEntry.AtAnyEpoch {
             permits MemberEntries.AtAnyEpoch,
                     DnsEntries.AtAnyEpoch,
                     ChangeEntries.AtAnyEpoch,
+                    ConfigEntries.AtAnyEpoch,
                     EnrollmentEntries.AtAnyEpoch,
                     FleetEntries.AtAnyEpoch,
                     PasswordEntries.AtAnyEpoch,
@@ -96,6 +97,11 @@ public sealed interface LogEntry permits LogEntry.OfGroup, LogEntry.AtAnyEpoch {
     /** The entry that takes effect: the wrapped entry of a {@link ChangeEntries.ChangeRequested}, otherwise this one. */
     default LogEntry unwrapped() {
         return this;
+    }
+
+    /** Why an operator's entry would have no effect in this state, for the rejection of the command; null if no reason is known. */
+    default @Nullable String conflict(ClusterState state) {
+        return null;
     }
 
     /**

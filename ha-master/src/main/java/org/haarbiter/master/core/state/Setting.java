@@ -2,6 +2,7 @@ package org.haarbiter.master.core.state;
 
 import java.util.List;
 import java.util.Objects;
+import java.util.SortedMap;
 import java.util.TreeMap;
 import org.haarbiter.master.core.endpoints.CheckedEndpoint;
 import org.haarbiter.master.core.endpoints.EndpointGroup;
@@ -182,6 +183,28 @@ public sealed interface Setting {
             }
             CheckedEndpoint.ManualOverride override = checked.state().override();
             return new EndpointOverride(group, endpoint, override == null ? null : override.mode());
+        }
+    }
+
+    /** All shared settings. */
+    record Shared(SortedMap<String, String> values) implements Restorable {
+        @Override
+        public String subject() {
+            return "shared configuration";
+        }
+
+        @Override
+        public int size() {
+            return 200
+                    + values.entrySet().stream()
+                            .mapToInt(entry ->
+                                    entry.getKey().length() + entry.getValue().length())
+                            .sum();
+        }
+
+        @Override
+        public Restorable in(ClusterState state) {
+            return new Shared(state.config().settings());
         }
     }
 

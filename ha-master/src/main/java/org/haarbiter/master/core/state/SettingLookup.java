@@ -23,6 +23,8 @@ final class SettingLookup {
             return new Setting.Endpoints(removed.name(), null).in(state);
         } else if (entry instanceof DnsEntries.EndpointOverridden overridden) {
             return new Setting.EndpointOverride(overridden.name(), overridden.endpoint(), null).in(state);
+        } else if (entry instanceof ConfigEntries.Changed) {
+            return new Setting.Shared(state.config().settings());
         } else if (entry instanceof ChangeEntries.Frozen || entry instanceof ChangeEntries.Unfrozen) {
             return timed("the fleet", "freeze", state.changes().freeze());
         } else if (entry instanceof FleetEntries.SitePaused paused) {

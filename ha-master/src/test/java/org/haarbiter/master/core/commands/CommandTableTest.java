@@ -18,6 +18,7 @@ class CommandTableTest {
     private static final Map<String, String> SAMPLES = new TreeMap<>(Map.of(
             "site", "{\"name\":\"north\",\"parallel\":4}",
             "changes", "[{\"member\":\"x\",\"from\":\"a:1\",\"to\":\"b:1\"}]",
+            "settings", "{\"durability\":\"available\"}",
             "policy", "{\"priority\":3}",
             "registration", "{\"engine\":\"mysql\",\"protocol\":\"mysql\",\"members\":[\"10.0.0.1:3306\"]}",
             "trafficClass", "{\"name\":\"reports\",\"target\":\"replicas\",\"pins\":[],\"fallback\":\"\"}",
@@ -52,6 +53,9 @@ class CommandTableTest {
             }
             if (entry.getKey().equals("create-token")) {
                 request.put("id", "0".repeat(8)).put("hash", "0".repeat(64)).put("durationMillis", 1_000);
+            }
+            if (entry.getKey().equals("add-user")) {
+                request.put("role", "viewer").put("hash", "0".repeat(64));
             }
             AdminCommand command = AdminCommandBinder.read(request);
             assertThat(command).isInstanceOf(entry.getValue());

@@ -13,7 +13,6 @@ import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.time.Instant;
@@ -106,17 +105,11 @@ class ReportsIT {
         // In this time zone, a day ends in the next second.
         int secondOfDay = Math.floorMod(Instant.now().getEpochSecond() + 1, 86_400);
         ZoneOffset zone = ZoneOffset.ofTotalSeconds(secondOfDay < 43_200 ? -secondOfDay : 86_400 - secondOfDay);
-        for (String master : cluster.masters().names()) {
-            Files.writeString(
-                    settingsFile(master),
-                    "\nreports:\n  schedules: [daily]\n  target: 99.99999\n  time-zone: '" + zone + "'\n"
-                            + "  webhook: {url-file: " + urlFile + "}\n"
-                            + "  mail: {server: '" + smtpAddress + "', encryption: starttls, credentials-file: "
-                            + workDir.resolve("smtp.yaml") + ", ca-file: " + certificate.ca()
-                            + ", from: arbiter@example.com, to: [dba@example.com, lead@example.com]}\n",
-                    StandardOpenOption.APPEND);
-        }
-        restartMasters();
+        configure("reports={schedules: [daily], target: 99.99999, time-zone: '" + zone + "', webhook: {url-file: "
+                + urlFile
+                + "}, mail: {server: '" + smtpAddress + "', encryption: starttls, credentials-file: "
+                + workDir.resolve("smtp.yaml") + ", ca-file: " + certificate.ca()
+                + ", from: arbiter@example.com, to: [dba@example.com, lead@example.com]}}");
     }
 
     @Test
@@ -167,10 +160,7 @@ class ReportsIT {
     @Test
     @Order(3)
     void restartRepeatsNothingAndKeepsTheUsageHistory() throws Exception {
-        for (String master : cluster.masters().names()) {
-            Path file = settingsFile(master);
-            Files.writeString(file, Files.readString(file).replace("encryption: starttls", "encryption: tls"));
-        }
+        configure("reports.mail.encryption=tls");
         try (ChildProcess smtp = smtpServer("tls", certificate)) {
             startAndAwait(smtp);
             restartMasters();
@@ -242,8 +232,9 @@ class ReportsIT {
                 .untilAsserted(() -> assertThat(smtp.logTail()).contains("listening"));
     }
 
-    private static Path settingsFile(String master) {
-        return workDir.resolve(master).resolve("ha-master.yaml");
+    private static void configure(String assignment) throws IOException, InterruptedException {
+        CommandOutput set = hactl("config", "set", assignment);
+        assertThat(set.exitCode()).as("%s", set).isZero();
     }
 
     private static void restartMasters() throws IOException {

@@ -45,7 +45,7 @@ class BadInputIT {
                   m1: {raft: "127.0.0.1:70000", agents: "127.0.0.1:7201", admin: "127.0.0.1:7301"}
                 data-directory: raft
                 audit-file: audit.jsonl
-                durability: perhaps
+                initial-settings: {durability: perhaps}
                 drain-milis: 5000
                 timing: {profile: quick}
                 """);

@@ -5,19 +5,17 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermissions;
-import java.security.MessageDigest;
 import java.time.Duration;
-import java.util.HexFormat;
+import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.stream.Collectors;
 import org.haarbiter.agent.core.MemberIdentity;
 import org.haarbiter.agent.daemon.AgentNode;
 import org.haarbiter.agent.daemon.WatchdogReporter;
@@ -31,6 +29,9 @@ import org.haarbiter.common.tls.TestCa;
 import org.haarbiter.common.tls.TlsContext;
 import org.haarbiter.common.tls.TlsSettings;
 import org.haarbiter.master.admin.AccessRole;
+import org.haarbiter.testkit.Checkout;
+import org.haarbiter.testkit.Polling;
+import org.haarbiter.testkit.cluster.CommandOutput;
 import org.haarbiter.testkit.cluster.LoopbackMasters;
 import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.junit.jupiter.api.Tag;
@@ -54,6 +55,7 @@ class ConsoleCommandsIT {
     private final Map<String, MemoryServer> servers = new TreeMap<>();
     private final Map<String, AgentNode> agents = new TreeMap<>();
     private final Map<String, AgentFactory> agentFactories = new TreeMap<>();
+    private final Map<AccessRole, String> tokens = new EnumMap<>(AccessRole.class);
     private final Set<String> executedCommands = new TreeSet<>();
     private final Browser browser = new Browser("MAP " + HOST_NAME + " " + LoopbackMasters.host(3));
 
@@ -95,15 +97,6 @@ class ConsoleCommandsIT {
     }
 
     private void startMasters(LoopbackMasters masters, TestCa ca, Path workDir) throws Exception {
-        StringBuilder tokens = new StringBuilder();
-        for (AccessRole role : AccessRole.values()) {
-            byte[] hash =
-                    MessageDigest.getInstance("SHA-256").digest(token(role).getBytes(StandardCharsets.UTF_8));
-            tokens.append("the-" + role.label() + " " + role.label() + " "
-                    + HexFormat.of().formatHex(hash) + "\n");
-        }
-        Path file = Files.setPosixFilePermissions(
-                Files.writeString(workDir.resolve("tokens"), tokens), PosixFilePermissions.fromString("rw-------"));
         for (int i = 1; i <= 3; i++) {
             TlsSettings tls = ca.issue(
                     "m" + i,
@@ -114,9 +107,26 @@ class ConsoleCommandsIT {
         timing: {profile: normal, heartbeat-timeout-millis: 3000, lease-millis: 10000}
         adoption-delay-millis: 5000
         %s
-        access: {tokens-file: %s}
+        access: {certificates: {root: admin}}
         console: {address: "%s", links: {Runbook: "https://wiki.test/{group}"}}
-        """.formatted(yaml(tls), file, ADDRESS));
+        """.formatted(yaml(tls), ADDRESS));
+        }
+        TlsSettings root = ca.issue("root", "EC", "dns:root");
+        for (AccessRole role : AccessRole.values()) {
+            ProcessBuilder add = new ProcessBuilder(
+                    Checkout.launcher("hactl"), "user", "add", "the-" + role.label(), "--role", role.label());
+            add.environment()
+                    .putAll(Map.of(
+                            "HA_MASTERS",
+                                    masters.addresses(LoopbackMasters.ADMIN_PORT).stream()
+                                            .map(HostPort::toString)
+                                            .collect(Collectors.joining(",")),
+                            "HA_CA", root.ca().toString(),
+                            "HA_CERT", root.certificate().toString(),
+                            "HA_KEY", root.key().toString()));
+            CommandOutput added = Polling.await("a leader adds the user", Duration.ofMinutes(2))
+                    .until(() -> CommandOutput.run(add), output -> output.exitCode() == 0);
+            tokens.put(role, added.out().strip());
         }
     }
 
@@ -127,10 +137,6 @@ class ConsoleCommandsIT {
                         tls.key(),
                         tls.ca(),
                         Files.writeString(tls.ca().resolveSibling("revoked-serials"), ""));
-    }
-
-    private static String token(AccessRole role) {
-        return role.label().repeat(8);
     }
 
     private void startGroup(String group, int number, LoopbackMasters masters, TestCa ca, Path workDir)
@@ -381,7 +387,8 @@ class ConsoleCommandsIT {
     private void runChangeCommands() {
         navigate("/changes");
         browser.await("main td", "drills: none → kill");
-        String policyUndo = "tr:last-of-type [data-command=undo]";
+        // The last three rows added the users.
+        String policyUndo = "tr:nth-last-of-type(4) [data-command=undo]";
         browser.await(policyUndo, "requires admin");
         assertThat(browser.isEnabled(policyUndo)).isFalse();
         runCommand("mark-release", "", "name", "shop-2.4");
@@ -444,7 +451,7 @@ class ConsoleCommandsIT {
         if (!browser.text("footer").isEmpty()) {
             browser.click(By.xpath("//button[.='Log out']"));
         }
-        browser.type(".login input", token(role) + Keys.ENTER);
+        browser.type(".login input", tokens.get(role) + Keys.ENTER);
         browser.await("footer", "the-" + role.label());
     }
 

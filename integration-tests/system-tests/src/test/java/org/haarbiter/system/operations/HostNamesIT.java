@@ -400,20 +400,14 @@ class HostNamesIT {
                 %s
                 data-directory: raft
                 audit-file: audit.jsonl
-                adoption: automatic
-                failover-cooldown: {initial-millis: 0}
-                durability: lossless
-                redis: {durability: bounded}
                 timing: {profile: %s}
-                dns:
-                  zone: ha.test
-                  provider: embedded
-                  authoritative-servers: [%s]
-                  name-servers: {m1.test.: external}
-                  server:
-                    listen: ["%s.test:%d"]
-                    zones: {ha.test: {}}
-                """.formatted(name, masters, TestClusterSpec.LONG_LEASE_PROFILE, masterList(DNS_PORT), name, DNS_PORT));
+                initial-settings:
+                  adoption: automatic
+                  failover-cooldown: {initial-millis: 0}
+                  durability: lossless
+                  redis: {durability: bounded}
+                  dns: {zone: ha.test, port: %d}
+                """.formatted(name, masters, TestClusterSpec.LONG_LEASE_PROFILE, DNS_PORT));
         List<String> command = List.of(Checkout.launcher("ha-master"), "--config", config.toString());
         daemons.put(name, new ChildProcess(name, host(name), command, log(name)));
     }

@@ -4,14 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import java.security.MessageDigest;
 import java.time.Duration;
 import java.util.Arrays;
-import java.util.HexFormat;
 import java.util.List;
 import java.util.Objects;
 import java.util.TreeMap;
@@ -192,21 +189,16 @@ class MasterJoinIT {
                 .untilAsserted(() -> assertThat(auditLog()).contains("db26 is a new replica", "db27 is a new replica"));
         assertThat(auditLog()).doesNotContain("switch-started", "LOG_OUTDATED", "db24 is a new", "db25 is a new");
 
-        // A user's token ends with its line.
-        String secret = JoinToken.randomHex(32);
+        // A user's token ends with the user.
+        String secret = hactl("user add eve --role admin").strip();
         new TlsDirectory(directory.resolve("m1/tls")).write(Path.of("eve.token"), secret);
         Files.writeString(
                 directory.resolve("eve.yaml"),
                 "masters: ['" + NETWORK + "1:7301']\nca: " + directory.resolve("m1/tls/ca.crt") + "\ntoken-file: "
                         + directory.resolve("m1/tls/eve.token") + "\n");
-        byte[] hash = MessageDigest.getInstance("SHA-256").digest(secret.getBytes(StandardCharsets.UTF_8));
-        Path tokens = directory.resolve("m1/tls/api-tokens");
-        Files.writeString(tokens, "eve admin " + HexFormat.of().formatHex(hash) + "\n");
-        Polling.await("the token to be valid", TIMEOUT)
-                .until(() -> run("hactl", "token list", "eve.yaml").exitCode() == 0);
-        Files.writeString(tokens, "");
-        Polling.await("the token to be rejected", TIMEOUT)
-                .until(() -> run("hactl", "token list", "eve.yaml").exitCode() != 0);
+        assertThat(run("hactl", "token list", "eve.yaml").exitCode()).isZero();
+        hactl("user remove eve");
+        assertThat(run("hactl", "token list", "eve.yaml").err()).contains("unknown token");
         assertThat(run("hactl", "status").out()).contains("orders").doesNotContain("STAMP_NOT_VERIFIED");
         awaitWrite(21);
     }
@@ -239,7 +231,10 @@ class MasterJoinIT {
     /** Starts one master and the members db21 to db23, and returns the output of {@code init}, which has their token. */
     private String startGroup() throws Exception {
         String agentLine = setUp(1, "init --group orders --timing wan");
-        Files.writeString(directory.resolve("m1/ha-master.yaml"), "adoption: automatic\n", StandardOpenOption.APPEND);
+        Files.writeString(
+                directory.resolve("m1/ha-master.yaml"),
+                "initial-settings: {adoption: automatic}\n",
+                StandardOpenOption.APPEND);
         startMaster(1);
         for (int member = 21; member <= 23; member++) {
             enroll(member, 1, agentLine);

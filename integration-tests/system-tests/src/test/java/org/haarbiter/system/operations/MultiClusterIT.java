@@ -210,7 +210,7 @@ class MultiClusterIT {
                 Files.readString(workDir.resolve("m1").resolve("ha-master.yaml"))
                                 .replace("cluster-id: staging", "cluster-id: east")
                                 .replaceAll("(:17[1237])01", "$151")
-                        + "console: {clusters: {west: {masters: [\""
+                        + "  console: {clusters: {west: {masters: [\""
                         + cluster.masters().adminAddress("m1") + "\"]}}}\n");
         Files.writeString(
                 Files.createDirectories(workDir.resolve(".config/ha-arbiter")).resolve("hactl.yaml"),

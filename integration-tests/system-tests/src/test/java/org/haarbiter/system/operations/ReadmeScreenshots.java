@@ -143,26 +143,19 @@ class ReadmeScreenshots {
         String name = hostName("arbiter", site);
         start(workDir.resolve(name), "ha-master", """
                 cluster-id: production
-                adoption: automatic
                 name: %s
                 masters: {%s}
                 data-directory: raft
                 audit-file: audit.jsonl
-                adoption-delay-millis: 3000
                 %s
-                dns:
-                  provider: embedded
-                  zone: db.example.com
-                  authoritative-servers: [%s]
-                  name-servers: {ns1: %s}
-                  server: {listen: ["%s:5300"], zones: {db.example.com: {}}}
+                initial-settings:
+                  adoption: automatic
+                  adoption-delay-millis: 3000
+                  dns: {zone: db.example.com, port: 5300}
                 """.formatted(
                         name,
                         forEachMaster("NAME: {raft: 'HOST:7101', agents: 'HOST:7201', admin: 'HOST:7301', site: SITE}"),
-                        TIMING,
-                        forEachMaster("'HOST:5300'"),
-                        masterHost(0),
-                        masterHost(site)));
+                        TIMING));
     }
 
     /** Starts a server and an agent in each site, and returns the servers' addresses. */

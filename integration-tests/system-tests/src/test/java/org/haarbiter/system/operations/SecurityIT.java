@@ -54,14 +54,13 @@ class SecurityIT {
         workDir = WorkDirectories.create("ha-arbiter-security-");
         certificates = workDir.resolve("certificates");
         System.out.println("security: logs are kept in " + workDir + " if this fails");
-        String tokenLine = makeCertificates();
-        Path tokens = writeSecret(workDir.resolve("tokens"), tokenLine + "\n");
+        makeCertificates();
         TreeMap<String, ChildProcess> processes = new TreeMap<>();
         try (ReplicatedGroup<RedisServer> servers =
                 ReplicatedGroup.start(List.of(spec(1), spec(2)), RedisServer::new)) {
             servers.enableWritesManually();
             for (int i = 1; i <= MASTERS; i++) {
-                processes.put("m" + i, newProcess("m" + i, "ha-master", writeMasterSettings(i, tokens)));
+                processes.put("m" + i, newProcess("m" + i, "ha-master", writeMasterSettings(i)));
             }
             for (RedisServer server : servers.servers()) {
                 processes.put(server.name(), newProcess(server.name(), "ha-agent", writeAgentSettings(server)));
@@ -78,6 +77,10 @@ class SecurityIT {
                     "-o",
                     "json");
             assertThat(group).contains("redis-2");
+            CommandOutput added = hactl(operatorArgs("alice"), "user", "add", "ci", "--role", "operator");
+            writeSecret(certificates.resolve("ci.token"), added.out().strip());
+            // The only output that may contain the token.
+            outputs.removeIf(output -> output.contains("user ci is added") && output.contains("shown only once"));
 
             CommandOutput rejected = hactl(operatorArgs("wendy"), "pause", "members", "--reason", "must be denied");
             assertThat(rejected.exitCode()).isEqualTo(7);
@@ -197,8 +200,7 @@ class SecurityIT {
                 "redis-" + number, new HostPort(HOST, 14_300 + number), number, workDir.resolve("servers"));
     }
 
-    /** Returns the line for the masters' token file. */
-    private String makeCertificates() throws Exception {
+    private void makeCertificates() throws Exception {
         makeCerts("ca");
         CommandOutput unknown = runScript("master", "m1", HOST);
         assertThat(unknown.exitCode()).isEqualTo(2);
@@ -215,8 +217,6 @@ class SecurityIT {
         makeCerts("agent", "members", "redis-2", HOST);
         makeCerts("user", "alice", "dba");
         makeCerts("user", "wendy");
-        String last = makeCerts("token", "ci", "operator").strip().lines().reduce("", (before, line) -> line);
-        assertThat(last).startsWith("ci operator ");
         CommandOutput secondCa = runScript("ca");
         assertThat(secondCa.exitCode()).isEqualTo(2);
         assertThat(secondCa.err()).contains("nothing is overwritten");
@@ -229,7 +229,6 @@ class SecurityIT {
                 }
             }
         }
-        return last;
     }
 
     private String makeCerts(String... args) throws Exception {
@@ -259,7 +258,7 @@ class SecurityIT {
         return Files.writeString(file, text);
     }
 
-    private Path writeMasterSettings(int number, Path tokens) throws IOException {
+    private Path writeMasterSettings(int number) throws IOException {
         Path directory = Files.createDirectories(workDir.resolve("m" + number));
         StringBuilder masterLines = new StringBuilder();
         for (int i = 1; i <= MASTERS; i++) {
@@ -268,17 +267,16 @@ class SecurityIT {
         }
         return Files.writeString(directory.resolve("ha-master.yaml"), """
                 cluster-id: security
-                adoption: automatic
                 name: m%d
                 masters:
                 %sdata-directory: raft
                 audit-file: audit.jsonl
                 timing: {profile: %s}
-                redis: {durability: available}
                 tls: {certificate: %s, key: %s, ca: %s, revoked-serials-file: %s}
-                access:
-                  certificates: {alice: admin, wendy: viewer}
-                  tokens-file: %s
+                initial-settings:
+                  adoption: automatic
+                  redis: {durability: available}
+                  access: {certificates: {alice: admin, wendy: viewer}}
                 """.formatted(
                         number,
                         masterLines,
@@ -286,8 +284,7 @@ class SecurityIT {
                         certificates.resolve("master-m" + number + ".crt"),
                         certificates.resolve("master-m" + number + ".key"),
                         certificates.resolve("ca.crt"),
-                        certificates.resolve("revoked-serials"),
-                        tokens));
+                        certificates.resolve("revoked-serials")));
     }
 
     private static HostPort admin(int master) {

@@ -124,10 +124,7 @@ class AddReplicaIT {
             hosts.skip("hactl inspect");
             hosts.next("ha-master init", "");
             if (!masterSettings().isEmpty()) {
-                run(
-                        MASTER,
-                        "echo '" + masterSettings()
-                                + "' >>/etc/ha-arbiter/ha-master.yaml; systemctl restart ha-master");
+                run(MASTER, "hactl config set " + masterSettings());
             }
             assertThat(hosts.next("ha-agent join", "")).contains("only observed");
         }
@@ -285,7 +282,7 @@ class AddReplicaIT {
 
         @Override
         String masterSettings() {
-            return "rebuild: {max-concurrent: 1, max-mib-per-second: " + mibPerSecond + "}";
+            return "rebuild.max-concurrent=1 rebuild.max-mib-per-second=" + mibPerSecond;
         }
 
         @Override

@@ -15,6 +15,7 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.tls.TlsContext;
 import org.haarbiter.testkit.Checkout;
 import org.haarbiter.testkit.Host;
+import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.TestAccount;
 import org.haarbiter.testkit.WriteWorkload;
 import org.haarbiter.testkit.cluster.TestClusterSpec.Engine;
@@ -99,12 +100,19 @@ public final class ComposeStack implements AutoCloseable {
 
     private void logIn() throws IOException {
         Files.writeString(workDir.resolve("ca.crt"), credential("ca.crt"));
+        // The command is repeated until the masters have elected a leader.
+        String token = Polling.await("a login", TIMEOUT)
+                .until(
+                        () -> tryCompose("run", "--rm", "hactl", "user", "add", "test", "--role", "admin"),
+                        added -> added.exitCode() == 0)
+                .out()
+                .replaceFirst("(?s).*([0-9a-f]{64}).*", "$1");
         api = new ArbiterApi(
                 IntStream.of(11, 12, 13)
                         .mapToObj(host -> new HostPort(NETWORK + "." + host, 7301))
                         .toList(),
                 Host.local(),
-                new ArbiterApi.Login(sockets(), credential("admin.token")));
+                new ArbiterApi.Login(sockets(), token));
     }
 
     private String credential(String file) throws IOException {

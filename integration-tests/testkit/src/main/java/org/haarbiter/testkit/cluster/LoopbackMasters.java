@@ -14,8 +14,7 @@ import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.Host;
 
 /**
- * Master processes, each on its own loopback address. They use the embedded DNS server, and verify published records
- * against m1.
+ * Master processes, each on its own loopback address. They use the embedded DNS server.
  */
 public final class LoopbackMasters implements AutoCloseable {
     public static final String CLUSTER = "members";
@@ -75,14 +74,9 @@ public final class LoopbackMasters implements AutoCloseable {
         adoption: automatic
         data-directory: raft
         audit-file: audit.jsonl
-        dns:
-          provider: embedded
-          zone: db.test
-          authoritative-servers: ["%s:%d"]
-          name-servers: {ns1: %s}
-          server: {listen: ["%s:%d"], zones: {db.test: {}}}
-        """.formatted(host(1), DNS_PORT, host(1), host(number), DNS_PORT));
-        Path file = Files.writeString(directory.resolve("ha-master.yaml"), settings + extraSettings);
+        dns: {zone: db.test, port: %d}
+        """.formatted(DNS_PORT));
+        Path file = Files.writeString(directory.resolve("ha-master.yaml"), MasterFile.of(settings + extraSettings));
         ChildProcess process = new ChildProcess(
                 "m" + number,
                 Host.local(),

@@ -3,7 +3,6 @@ package org.haarbiter.testkit.cluster;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -65,12 +64,13 @@ public final class TestDns {
     }
 
     /** The provider's keys in the {@code dns} section of a master's configuration, not indented. */
-    String providerConfig(int master) throws IOException {
-        return spec.embeddedDns() ? embeddedConfig(master) : rfc2136Config();
+    String providerConfig() throws IOException {
+        return spec.embeddedDns() ? embeddedConfig() : rfc2136Config();
     }
 
     private String rfc2136Config() {
         return """
+                provider: rfc2136
                 update-server: "%s"
                 authoritative-servers: ["%s"]
                 key-file: %s
@@ -81,33 +81,26 @@ public final class TestDns {
      * Clients on the loopback network, which tests and masters use, are in region {@code near} and prefer the south
      * site. The secondary gets the default answers.
      */
-    private String embeddedConfig(int master) throws IOException {
+    private String embeddedConfig() throws IOException {
         HostPort secondary = server.address();
         Path regions = Files.writeString(
                 keyFile.resolveSibling("regions"), "127.0.0.0/8 near # this machine\n10.0.0.0/8 far\n");
-        List<HostPort> servers = new ArrayList<>(embeddedServers());
-        servers.add(secondary);
         return """
-                provider: embedded
-                authoritative-servers: [%s]
+                listen: {%s}
                 name-servers: {ns1: %s}
                 region-sites: {near: [south, north], far: [north, south]}
                 server:
-                  listen: ["%s"]
-                  regions: [near, far]
                   regions-file: %s
                   keys: [{key-file: %s}]
-                  zones:
-                    %s: {transfer-keys: [%s], secondaries: [{address: "%s", key: %s}]}
+                  secondaries: [{address: "%s", key: %s}]
                 """.formatted(
-                        servers.stream().map(address -> "\"" + address + "\"").collect(Collectors.joining(", ")),
-                        secondary.host(),
-                        embeddedServers().get(master - 1),
-                        regions.toAbsolutePath(),
-                        keyFile.toAbsolutePath(),
-                        TestCluster.ZONE,
-                        key.name(),
-                        secondary,
-                        key.name());
+                IntStream.rangeClosed(1, spec.masters())
+                        .mapToObj(i -> "m" + i + ": [\"" + embeddedServers().get(i - 1) + "\"]")
+                        .collect(Collectors.joining(", ")),
+                secondary.host(),
+                regions.toAbsolutePath(),
+                keyFile.toAbsolutePath(),
+                secondary,
+                key.name());
     }
 }

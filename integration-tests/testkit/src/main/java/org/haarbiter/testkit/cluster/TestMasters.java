@@ -77,9 +77,9 @@ public final class TestMasters {
                     durabilityLines(),
                     spec.profile(),
                     TestCluster.ZONE,
-                    (dns.providerConfig(i) + (spec.productDefaults() ? "" : "verify-interval-millis: 5000\n"))
+                    (dns.providerConfig() + (spec.productDefaults() ? "" : "verify-interval-millis: 5000\n"))
                             .indent(2));
-            processes.configure("m" + i, topology.masterHost(i), config);
+            processes.configure("m" + i, topology.masterHost(i), MasterFile.of(config));
         }
     }
 

@@ -166,13 +166,9 @@ public final class TestRedisCluster implements AutoCloseable {
                   m1: {raft: "HOST:17101", agents: "HOST:17201", admin: "HOST:17301", site: west}
                 data-directory: raft
                 audit-file: audit.jsonl
-                failover-cooldown: {initial-millis: 0}
-                dns:
-                  provider: embedded
-                  zone: db.test
-                  authoritative-servers: ["HOST:15353"]
-                  name-servers: {ns1: HOST}
-                  server: {listen: ["HOST:15353"], zones: {db.test: {}}}
+                initial-settings:
+                  failover-cooldown: {initial-millis: 0}
+                  dns: {zone: db.test, port: 15353}
                 """.replace("HOST", host));
         startProcess("m1", "ha-master", settings);
         api = new ArbiterApi(List.of(new HostPort(host, 17_301)), host("m1"));
