@@ -108,6 +108,8 @@ public final class Hactl {
             new Category(
                     "Arbiter cluster",
                     MasterCommand.class,
+                    ConfigCommand.class,
+                    UserCommand.class,
                     TokenCommand.class,
                     CertificateCommand.class,
                     BackupCommand.class),

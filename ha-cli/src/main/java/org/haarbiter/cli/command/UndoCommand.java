@@ -20,7 +20,7 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "undo",
         description = "Reverses a change. Shows the plan and asks for confirmation. Works for a change of policy, DNS"
-                + " records, endpoints or traffic classes, and for a switchover, unless it has been superseded."
+                + " records, endpoints, traffic classes or shared settings, and for a switchover, unless it has been superseded."
                 + " Requires the same role as the change.")
 final class UndoCommand extends AwaitSwitchCommand {
     @Parameters(paramLabel = "ID", description = "The change, as listed by hactl changes.")
