@@ -46,7 +46,7 @@ durability: lossless                # lossless | bounded | available; for newly 
 
 # access:                           # roles of client certificates; for tokens, see 'hactl user add'
 #   certificates: {alice: admin, "OU=dba": operator, prometheus: viewer}   # by a name in the certificate, or its organizational unit
-#   anonymous-metrics: false        # if true, /metrics needs no authentication, like /health and /leader
+#   anonymous-metrics: false        # if true, /metrics and /v1/targets need no authentication
 
 # dns:                              # without this section, the arbiter manages no DNS records
 #   provider: embedded              # every master serves the zone (docs/how-to/embedded-dns-server.md)
@@ -61,7 +61,7 @@ durability: lossless                # lossless | bounded | available; for newly 
 #   provider: rfc2136               # BIND, Knot, PowerDNS (docs/how-to/dns.md)
 #   zone: db.example
 #   update-server: "10.0.9.53:53"   # the single server that receives updates; addresses only, no host names
-#   authoritative-servers: ["10.0.9.53:53", "10.0.9.54:53"]   # a switch is complete when all return the new records
+#   authoritative-servers: ["10.0.9.53:53", "10.0.9.54:53"]   # a switch is complete when all that respond return the new records
 #   key-file: zone-key.yaml         # 'user: KEY-NAME' and 'password: BASE64', readable by its owner only
 
 # dns:

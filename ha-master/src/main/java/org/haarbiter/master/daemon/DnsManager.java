@@ -307,6 +307,7 @@ final class DnsManager implements AutoCloseable {
 
     /** The problems of the authoritative servers; empty unless this master is the leader. */
     List<Problem> serverProblems() {
+        DnsPublisher publisher = publisher();
         return publisher == null ? List.of() : publisher.serverProblems();
     }
 
