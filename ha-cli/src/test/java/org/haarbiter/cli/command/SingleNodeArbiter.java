@@ -103,7 +103,7 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
             3_000,
             20,
             50,
-            new RuleSettings.Waits(5_000, 0, 10_000),
+            new RuleSettings.Waits(5_000, 0, 10_000, 250),
             DefaultPolicies.of(Policy.LOSSLESS),
             QuorumLossPolicy.PEER_LEASE,
             MassFailureSettings.defaults(1_500),

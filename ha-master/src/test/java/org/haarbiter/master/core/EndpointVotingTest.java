@@ -41,7 +41,7 @@ class EndpointVotingTest {
                     400,
                     10,
                     100,
-                    new RuleSettings.Waits(1000, 1000, 10_000),
+                    new RuleSettings.Waits(1000, 1000, 10_000, 250),
                     DefaultPolicies.of(Policy.LOSSLESS),
                     QuorumLossPolicy.PEER_LEASE,
                     MassFailureSettings.defaults(200),

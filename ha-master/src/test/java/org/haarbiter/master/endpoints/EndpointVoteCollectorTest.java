@@ -39,7 +39,7 @@ class EndpointVoteCollectorTest {
                     400,
                     10,
                     100,
-                    new RuleSettings.Waits(1000, 1000, 10_000),
+                    new RuleSettings.Waits(1000, 1000, 10_000, 250),
                     DefaultPolicies.of(Policy.LOSSLESS),
                     QuorumLossPolicy.PEER_LEASE,
                     MassFailureSettings.defaults(HEARTBEAT_TIMEOUT_MILLIS),

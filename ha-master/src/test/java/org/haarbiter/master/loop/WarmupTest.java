@@ -19,7 +19,7 @@ class WarmupTest {
             1_000,
             10,
             100,
-            new RuleSettings.Waits(5_000, 1_000, 10_000),
+            new RuleSettings.Waits(5_000, 1_000, 10_000, 250),
             DefaultPolicies.of(Policy.LOSSLESS),
             QuorumLossPolicy.PEER_LEASE,
             MassFailureSettings.defaults(500),

@@ -121,7 +121,7 @@ class SiteLossForecastTest {
                         3_000,
                         10,
                         300,
-                        new RuleSettings.Waits(5_000, 1_000, 10_000),
+                        new RuleSettings.Waits(5_000, 1_000, 10_000, 250),
                         DefaultPolicies.of(Policy.LOSSLESS),
                         QuorumLossPolicy.PEER_LEASE,
                         MassFailureSettings.defaults(1_500),

@@ -46,7 +46,7 @@ abstract class TenGroupFixture {
             2_000,
             10,
             300,
-            new RuleSettings.Waits(5_000, 1_000, 10_000),
+            new RuleSettings.Waits(5_000, 1_000, 10_000, 250),
             DefaultPolicies.of(Policy.LOSSLESS),
             QuorumLossPolicy.PEER_LEASE,
             MASS_FAILURE,

@@ -110,7 +110,7 @@ final class World {
                 1_000,
                 10,
                 100,
-                new RuleSettings.Waits(5_000, 1_000, 1_500),
+                new RuleSettings.Waits(5_000, 1_000, 1_500, 250),
                 DefaultPolicies.of(config.policy()),
                 config.onQuorumLoss(),
                 multiGroup

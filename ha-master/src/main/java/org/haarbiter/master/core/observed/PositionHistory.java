@@ -21,6 +21,9 @@ public final class PositionHistory {
      */
     public static final int MAX_LAG_MILLIS = 2_000;
 
+    /** Under load, a replica without any lag measures three to five heartbeat intervals, because both reports and their probes age. */
+    private static final int UNCERTAIN_INTERVALS = 6;
+
     private static final int MAX_SAMPLES = 128;
 
     /**
@@ -156,7 +159,9 @@ public final class PositionHistory {
 
     /** True if the position has what the primary had a moment before its report. */
     public boolean isRecent(Position position, ReceivedReport primary, RuleSettings settings) {
-        long maxLagNanos = Nanos.ofMillis(Math.max(MAX_LAG_MILLIS, settings.heartbeatTimeoutMillis()));
+        long maxLagNanos = Nanos.ofMillis(Math.max(
+                Math.max(MAX_LAG_MILLIS, settings.heartbeatTimeoutMillis()),
+                UNCERTAIN_INTERVALS * settings.waits().heartbeatIntervalMillis()));
         return caughtUpNanos(position) > primary.arrivedNanos() - maxLagNanos;
     }
 

@@ -74,8 +74,10 @@ public record RuleSettings(
      *     a manual failover, or any failover of a Redis group, waits for a running replica to be sealed
      * @param adoptionDelayMillis how long an unambiguous topology must be stable before it is adopted
      * @param syncReplicaTimeoutMillis how long commits may block on missing acks before the required acks are lowered
+     * @param heartbeatIntervalMillis the longest time between two reports of a healthy agent
      */
-    public record Waits(int drainTimeoutMillis, int adoptionDelayMillis, int syncReplicaTimeoutMillis) {
+    public record Waits(
+            int drainTimeoutMillis, int adoptionDelayMillis, int syncReplicaTimeoutMillis, int heartbeatIntervalMillis) {
         /** How long a sync replica may fail before another takes its place, in ns. Commits then continue within the timeout. */
         public long standInDelayNanos() {
             return Nanos.ofMillis(syncReplicaTimeoutMillis) / 2;

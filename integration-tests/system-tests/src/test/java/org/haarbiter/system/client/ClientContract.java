@@ -68,12 +68,9 @@ abstract class ClientContract {
     private static final String NAME = TestCluster.GROUP + "-rw.ha.invalid";
     private static final String PASSWORD = "secret-sentinel";
 
-    /**
-     * A switchover waits for one heartbeat interval, which must be enough for a transaction on an overloaded host. The timeout is five
-     * intervals, as in the profile {@code fast}: a replica's measured lag must fall below it, and is at least three under load.
-     */
+    /** A switchover waits for one heartbeat interval, which must be enough for a transaction on an overloaded host. */
     private static final String PROFILE =
-            "normal, heartbeat-interval-millis: 2000, heartbeat-timeout-millis: 10000, lease-millis: 20000";
+            "normal, heartbeat-interval-millis: 2000, heartbeat-timeout-millis: 6000, lease-millis: 15000";
 
     private final Engine engine;
     private Path workDir;
