@@ -221,6 +221,14 @@ groups:
           summary: "A scheduled report is not delivered"
           description: "'hactl status' names the server and its error. The leader keeps retrying."
           runbook_url: '{{ range query "arbiter:runbook:info" }}{{ .Labels.url }}{{ end }}#report_delivery_failed'
+      - alert: ArbiterSettingsNotApplied
+        expr: max(ha_problems{severity!="acknowledged", code="SETTINGS_NOT_APPLIED"}) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "A master cannot use a shared setting"
+          description: "It may lack a DNS key or a hook, which the next switch needs. 'hactl status' names the master and the setting."
+          runbook_url: '{{ range query "arbiter:runbook:info" }}{{ .Labels.url }}{{ end }}#settings_not_applied'
       - alert: ArbiterDnsPending
         expr: max by (group) (ha_dns_pending) == 1
         for: 10s

@@ -694,6 +694,28 @@ tests:
       - eval_time: 16m
         alertname: ArbiterReportFailing
         exp_alerts: []
+  - name: ArbiterSettingsNotApplied fires
+    interval: 10s
+    input_series:
+      - *master
+      - {series: 'ha_problems{group="", code="SETTINGS_NOT_APPLIED", severity="warning", instance="m1"}', values: '1x30'}
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: ArbiterSettingsNotApplied
+        exp_alerts:
+          - exp_labels: {severity: "warning"}
+            exp_annotations:
+              summary: "A master cannot use a shared setting"
+              description: "It may lack a DNS key or a hook, which the next switch needs. 'hactl status' names the master and the setting."
+              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#settings_not_applied"
+  - name: ArbiterSettingsNotApplied is quiet
+    interval: 10s
+    input_series:
+      - {series: 'ha_problems{group="", code="SETTINGS_NOT_APPLIED", severity="warning", instance="m1"}', values: '1x3 stale'}
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: ArbiterSettingsNotApplied
+        exp_alerts: []
   - name: ArbiterDnsPending fires
     interval: 10s
     input_series:

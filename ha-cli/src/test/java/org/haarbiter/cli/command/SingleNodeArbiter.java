@@ -590,6 +590,11 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
     }
 
     @Override
+    public CompletableFuture<Void> catchUp() {
+        return CompletableFuture.completedFuture(null);
+    }
+
+    @Override
     public CompletableFuture<ConfigView> config(boolean local) {
         return respond(local, () -> Views.config(arbiter.state()));
     }

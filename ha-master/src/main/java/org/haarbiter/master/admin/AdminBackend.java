@@ -97,6 +97,9 @@ public interface AdminBackend {
     /** The masters and agents that this master knows, even if it is not the leader. */
     CompletableFuture<List<ScrapeTarget>> scrapeTargets();
 
+    /** Completes once this master has applied everything that was committed before the call. Fails if it reaches no leader. */
+    CompletableFuture<Void> catchUp();
+
     /** The shared settings and the users. */
     CompletableFuture<ConfigView> config(boolean local);
 

@@ -353,6 +353,11 @@ final class AdminHandlers {
         }
     }
 
+    /** Waits until this master has the current roles and users. */
+    void awaitCatchUp() throws AdminException, InterruptedException {
+        await(backend.catchUp());
+    }
+
     private static <T> T await(CompletableFuture<? extends T> future) throws AdminException, InterruptedException {
         return await(future, RESPONSE_TIMEOUT_MILLIS);
     }

@@ -132,6 +132,11 @@ public final class AdminServer implements AutoCloseable {
             if (leader == null || !request.headers().contains(LeaderProxy.PROXY_HEADER)) {
                 throw e;
             }
+            if (request.method().equals("POST")) {
+                // The leader trusts this master's word. One that is behind would vouch for a role that has been
+                // withdrawn.
+                handlers.awaitCatchUp();
+            }
             return request.uri().getPath().equals(RouteTable.STATUS_PATH)
                     ? leaderProxy.forwardStatus(leader, request, authenticate(request))
                     : leaderProxy.forward(LeaderProxy.LEADER_LABEL, leader, request, authenticate(request));

@@ -138,7 +138,7 @@ public final class Authorizer {
             if (owner == null) {
                 throw new AdminException(
                         Kind.UNAUTHENTICATED,
-                        "unknown token (an admin creates one with 'hactl user add NAME --role ROLE')");
+                        "unknown token (an admin creates one with 'hactl user add NAME --role ROLE'; a master that has just started knows the users once it has a leader)");
             }
             return owner;
         }

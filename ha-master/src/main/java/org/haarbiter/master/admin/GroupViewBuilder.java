@@ -400,7 +400,7 @@ final class GroupViewBuilder {
                     dnsStatus.servers());
         }
         // Only the leader publishes; other masters know the published epoch from the log.
-        return group.dns().publishedEpoch() == 0
+        return group.dns().publishedEpoch() == 0 || masterInfo.zone().name().isEmpty()
                 ? DnsNamesView.none()
                 : new DnsNamesView(
                         published ? "served" : "pending",

@@ -321,6 +321,7 @@ final class SwitchHistory {
             return "served";
         }
         boolean managed = group != null
+                && !masterInfo.zone().name().isEmpty()
                 && (group.dns().publishedEpoch() > 0
                         || masterInfo.zone().dnsStatus().apply(group.name()) != null);
         return managed && isCurrentEpoch ? "pending" : "none";

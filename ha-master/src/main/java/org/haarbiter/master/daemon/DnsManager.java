@@ -62,6 +62,9 @@ final class DnsManager implements AutoCloseable {
 
     private boolean isLeader;
 
+    /** True if the settings name a zone, but this master cannot use its provider. */
+    private boolean lacksProvider;
+
     /** The traffic class problems by group; populated only on the leader. */
     private final ConcurrentSkipListMap<String, List<Problem>> classProblems = new ConcurrentSkipListMap<>();
 
@@ -113,8 +116,15 @@ final class DnsManager implements AutoCloseable {
             metrics.clearDnsMetrics();
         }
         DnsSettings provider = settings == null ? null : settings.provider();
+        if (lacksProvider) {
+            metrics.clearDnsMetrics();
+        }
+        lacksProvider = settings != null && provider == null;
         if (settings == null || provider == null) {
             embeddedDns.turnOff();
+            if (isLeader) {
+                publishChangedRecords(ClusterState.empty(), state);
+            }
             return;
         }
         EmbeddedDnsSettings embedded = settings.embedded();
@@ -208,6 +218,13 @@ final class DnsManager implements AutoCloseable {
     private void publishChangedRecords(ClusterState before, ClusterState after) {
         Zone current = zone;
         if (current == null) {
+            if (lacksProvider) {
+                // After a switch, the name still points to the old primary, which must page.
+                for (Group group : after.changedSince(before)) {
+                    metrics.recordDnsStatus(
+                            group.name(), group.dns().publishedEpoch() >= group.dnsEpoch(), new TreeMap<>());
+                }
+            }
             return;
         }
         DnsPublisher publisher = current.publisher();

@@ -94,7 +94,8 @@ public record SharedSettings(
      */
     private static final int MAX_FAILOVER_WAIT_MILLIS = 1_000;
 
-    private static final Pattern LABEL_WITH_GROUP = Pattern.compile("[A-Za-z0-9_.-]*\\{group\\}[A-Za-z0-9_.-]*");
+    private static final Pattern LABEL_WITH_GROUP =
+            Pattern.compile("(?!\\.|.*\\.\\.|.*\\.$)[A-Za-z0-9_.-]*\\{group\\}[A-Za-z0-9_.-]*");
 
     private static final Pattern ZONE = Pattern.compile("[A-Za-z0-9_.-]+");
 
@@ -400,8 +401,10 @@ public record SharedSettings(
 
     private static Dns dns(SettingsSection section, MasterSettings local) {
         String zone = DnsNameSyntax.absolute(section.string("zone", ZONE, "a domain name"));
-        String writeName = section.string("write-name", "{group}-rw", LABEL_WITH_GROUP, "a name with {group} in it");
-        String readName = section.string("read-name", "{group}-ro", LABEL_WITH_GROUP, "a name with {group} in it");
+        String writeName = section.string(
+                "write-name", "{group}-rw", LABEL_WITH_GROUP, "a name within the zone, with {group} in it");
+        String readName = section.string(
+                "read-name", "{group}-ro", LABEL_WITH_GROUP, "a name within the zone, with {group} in it");
         section.check(!readName.equalsIgnoreCase(writeName), "read-name", readName, "must differ from write-name");
         return new Dns(
                 zone,

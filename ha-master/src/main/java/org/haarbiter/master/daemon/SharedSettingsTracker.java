@@ -3,6 +3,7 @@ package org.haarbiter.master.daemon;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -22,6 +23,7 @@ import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.ConfigEntries;
 import org.haarbiter.master.core.state.Configuration;
 import org.haarbiter.master.core.state.LogEntry;
+import org.haarbiter.master.dns.EmbeddedDnsSettings;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -71,7 +73,7 @@ final class SharedSettingsTracker {
         SharedSettings.Dns dns = settings.dns();
         if (dns != null
                 && dns.provider() == null
-                && sameMasters
+                && (sameMasters || !isEmbedded(before.settings().dns()))
                 && config.dnsSettings().equals(before.config().dnsSettings())) {
             // A key that is already loaded stays in use if its file has gone.
             settings = settings.withDns(before.settings().dns());
@@ -92,6 +94,10 @@ final class SharedSettingsTracker {
         }
         applied = new Applied(local, config, settings, read.errors());
         return !settings.equals(before.settings());
+    }
+
+    private static boolean isEmbedded(SharedSettings.@Nullable Dns dns) {
+        return dns != null && dns.embedded() != null;
     }
 
     /** Masters that get TLS later would lock everyone out, because their log names no admin. Their file then has to. */
@@ -131,7 +137,7 @@ final class SharedSettingsTracker {
 
     /**
      * Validates a change against this state and this master's files. Errors that the current settings have too are allowed, so that a lost
-     * file blocks no other change.
+     * file blocks no other change. A change of DNS is the exception, because it makes every master load the provider again.
      *
      * @return the command in the form of the log, bound to the version that was validated
      * @throws SettingsException with every error
@@ -149,10 +155,17 @@ final class SharedSettingsTracker {
         SettingsReader.Checked<SharedSettings> current = read(before, local);
         SettingsReader.Checked<SharedSettings> next = read(after, local);
         List<String> errors = new ArrayList<>(next.errors());
-        errors.removeAll(current.errors());
+        boolean changesDns = before.changesTo(after).keySet().stream().anyMatch(key -> key.startsWith("dns."));
+        errors.removeIf(error -> current.errors().contains(error) && !(changesDns && error.startsWith("dns.")));
         SharedSettings.Dns dns = next.settings().dns();
         if (dns != null && !dns.equals(current.settings().dns())) {
             errors.addAll(nameConflicts(dns, state));
+            longName(dns, state).ifPresent(errors::add);
+            EmbeddedDnsSettings embedded = dns.embedded();
+            String regionsError = embedded == null ? null : embedded.server().regionsFileError();
+            if (regionsError != null) {
+                errors.add("dns.server." + regionsError);
+            }
         }
         if (!errors.isEmpty()) {
             throw new SettingsException(errors, null);
@@ -162,6 +175,18 @@ final class SharedSettingsTracker {
                 command.expectedVersion() == 0 ? state.config().version() : command.expectedVersion(),
                 command.actor(),
                 command.reason());
+    }
+
+    /** The zone would lose all records of such a group. A label has at most 63 characters, and a name 253 (RFC 1035, 2.3.4). */
+    private static Optional<String> longName(SharedSettings.Dns dns, ClusterState state) {
+        return state.groups().keySet().stream()
+                .flatMap(group -> Stream.of(
+                                dns.planner().writeName(), dns.planner().readName())
+                        .map(template -> template.replace("{group}", group) + "." + dns.zone()))
+                .filter(name -> name.length() > 254 || name.matches(".*[^.]{64}.*"))
+                .findFirst()
+                .map(name -> "dns: a group would get the name '" + name
+                        + "' (must have at most 63 characters in each label, and 253 in all)");
     }
 
     private static List<String> nameConflicts(SharedSettings.Dns dns, ClusterState state) {

@@ -11,6 +11,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.LongFunction;
 import java.util.function.Supplier;
 import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.time.Ticker;
 import org.haarbiter.dns.server.AuthoritativeServer;
@@ -118,7 +119,7 @@ public final class EmbeddedDnsServer implements AutoCloseable {
             // The settings may conflict with records in the log. That must not stop the masters, nor leave old records
             // in service.
             LOG.error("dns server: cannot build the zone", e);
-            zoneFailure = "dns server: the zone is invalid: " + e.getMessage();
+            zoneFailure = "dns server: the zone is invalid: " + ErrorText.of(e);
             setDesired(null);
         }
     }
@@ -167,10 +168,10 @@ public final class EmbeddedDnsServer implements AutoCloseable {
         } catch (IOException | IllegalArgumentException e) {
             // A server that fails to start has closed itself.
             closePorts();
-            if (!Objects.equals(e.getMessage(), portFailure)) {
-                LOG.warn("{}; retrying", e.getMessage());
+            if (!Objects.equals(ErrorText.of(e), portFailure)) {
+                LOG.warn("{}; retrying", ErrorText.of(e));
             }
-            portFailure = e.getMessage();
+            portFailure = ErrorText.of(e);
             return;
         }
         portFailure = null;

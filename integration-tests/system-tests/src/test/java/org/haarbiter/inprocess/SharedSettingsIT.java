@@ -98,15 +98,27 @@ class SharedSettingsIT {
                         "did you mean drain-timeout-millis?",
                         "/bin/true (must be a file in",
                         "leases depend on it");
+        Files.writeString(
+                Files.createDirectories(directory.resolve("m1/master-files")).resolve("smtp.yaml"),
+                "password: hidden\n");
+        assertThat(run("config set dns.zone=db.example dns.write-name={group}-rw.")
+                        .err())
+                .contains("dns.write-name");
+        assertThat(run("config set dns.zone=db.example dns.region-sites.north=[a] dns.server.regions-file=smtp.yaml")
+                        .err())
+                .contains("line 1")
+                .doesNotContain("hidden");
+        hactl("config set access.certificates.admin@m1=viewer");
+        hactl("config set access=");
         assertThat(hactl("config set durability=available --dry-run")).contains("durability: (none) -> available");
-        assertThat(hactl("config show")).startsWith("# Version 1.").doesNotContain("durability");
+        assertThat(hactl("config show")).startsWith("# Version 3.").doesNotContain("durability");
 
         hactl("config set durability=available console.links.Wiki=https://wiki.example/{group}");
         Path file = Files.writeString(directory.resolve("shared.yaml"), hactl("config show"));
         assertThat(hactl("config apply " + file)).contains("unchanged");
         Files.writeString(file, "survive: host\n");
-        assertThat(run("config apply --expected-version 1 " + file).err()).contains("at version 2, not 1");
-        String applied = hactl("config apply --expected-version 2 " + file);
+        assertThat(run("config apply --expected-version 1 " + file).err()).contains("at version 4, not 1");
+        String applied = hactl("config apply --expected-version 4 " + file);
         assertThat(applied).contains("durability: available -> (none)", "survive: (none) -> host");
 
         hactl("undo " + applied.replaceFirst("(?s).*hactl undo (\\d+).*", "$1") + " --yes --reason mistake");

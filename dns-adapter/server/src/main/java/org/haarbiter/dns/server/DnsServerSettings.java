@@ -1,5 +1,6 @@
 package org.haarbiter.dns.server;
 
+import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -15,6 +16,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.NameSyntax;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.settings.Credentials;
 import org.haarbiter.common.settings.OwnerOnlyFile;
 import org.haarbiter.common.settings.SettingsException;
@@ -337,6 +339,18 @@ public record DnsServerSettings(
         } catch (InvalidSettingsException e) {
             e.errors.forEach(error -> section.check(false, error.key(), error.value(), error.expected()));
             return defaults(new HostPort("127.0.0.1", 53), List.of("invalid."));
+        }
+    }
+
+    /** Why a server with these settings could not load its regions; null if it could. Reads the file. */
+    public @Nullable String regionsFileError() {
+        try {
+            if (regionsFile != null) {
+                new RegionsFile(regionsFile, new RegionNames(regions)).read();
+            }
+            return null;
+        } catch (IOException e) {
+            return ErrorText.of(e);
         }
     }
 

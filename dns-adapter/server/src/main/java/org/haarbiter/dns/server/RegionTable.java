@@ -148,6 +148,12 @@ final class RegionTable {
             }
             String[] tokens = text.split("\\s+", -1);
             String prefix = "line " + (i + 1) + ": ";
+            if (!tokens[0].matches("[0-9A-Fa-f]*[.:][0-9A-Fa-f.:/]*")) {
+                // Not quoted: a setting may name a file of passwords by mistake.
+                errors.add(
+                        prefix + "does not begin with a network (must be NETWORK REGION, such as 10.1.0.0/16 north)");
+                continue;
+            }
             if (tokens.length != 2) {
                 errors.add(prefix + "'" + text + "' (must be NETWORK REGION, such as 10.1.0.0/16 north)");
                 continue;

@@ -69,7 +69,7 @@ class RegionTableTest {
                 .hasMessageContaining("line 1: region 'east' (must be one of north, south, overseas)")
                 .hasMessageContaining("line 2: '10.0.0.1/8' (has host bits set")
                 .hasMessageContaining("line 3: '10.0.0.0/33' (must be ADDRESS/BITS")
-                .hasMessageContaining("line 4: 'north' (must be NETWORK REGION")
+                .hasMessageContaining("line 4: does not begin with a network (must be NETWORK REGION")
                 .hasMessageContaining("line 5: 'a.b.c.d'")
                 .hasMessageContaining("line 7: 10.1.0.0/16 (duplicates line 6");
     }
