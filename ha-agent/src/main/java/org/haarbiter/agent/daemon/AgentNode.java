@@ -40,6 +40,7 @@ import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.common.model.HeartbeatResponse;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.PasswordTask;
 import org.haarbiter.common.model.PeerLeaseRequest;
 import org.haarbiter.common.model.PeerLeaseResponse;
 import org.haarbiter.common.model.Problem;
@@ -316,8 +317,7 @@ public final class AgentNode implements AutoCloseable {
                 virtualIps,
                 replyGate);
         listener.loop = loop;
-        masters.deliverTo(new MasterLinks.Handlers(
-                this::onResponse, this::onRoster, passwordKeeper == null ? task -> {} : passwordKeeper::onAnnounced));
+        masters.deliverTo(new MasterLinks.Handlers(this::onResponse, this::onRoster, this::onPasswordTask));
         if (renewer != null) {
             renewer.start();
         }
@@ -328,6 +328,15 @@ public final class AgentNode implements AutoCloseable {
         connectivityChecker.start();
         usageSampler.start(engine);
         stateProbe.start();
+    }
+
+    private void onPasswordTask(PasswordTask task) {
+        if (renewer != null) {
+            renewer.onHeard();
+        }
+        if (passwordKeeper != null) {
+            passwordKeeper.onAnnounced(task);
+        }
     }
 
     private static @Nullable ReplicationPasswordKeeper newPasswordKeeper(

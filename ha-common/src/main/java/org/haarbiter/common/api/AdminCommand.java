@@ -290,8 +290,13 @@ public sealed interface AdminCommand {
      */
     record TakeOverGroup(String group, boolean force, String actor, String reason) implements AdminOnly {}
 
-    /** Lets a new server, whose agent already reports, join an adopted group. */
-    record AcceptMember(String group, String member, String actor, String reason) implements AdminOnly {}
+    /**
+     * Accepts an agent that has joined with a fleet token, or that reports for an adopted group under a new name.
+     *
+     * @param host where the server must be; null for any host
+     */
+    record AcceptMember(
+            String group, String member, @Nullable String host, String actor, String reason) implements AdminOnly {}
 
     /** Removes a decommissioned replica. */
     record RemoveMember(String group, String member, String actor, String reason) implements AdminOnly {}
@@ -338,12 +343,12 @@ public sealed interface AdminCommand {
     /**
      * Creates a join token, {@code ID.SECRET.PIN}. The client generates the ID and the secret, which it does not send.
      *
-     * @param group the group that agents may join; null if and only if {@code master} is true
+     * @param group the group that agents may join, or a prefix of groups followed by {@code *} for a fleet token; null if and only if {@code master} is true
      * @param member the only member that may join, which is thereby accepted; null for any
      * @param id 8 hexadecimal digits
      * @param hash the SHA-256 of the secret, which is 32 hexadecimal digits
      * @param hosts the hosts that an agent may claim besides the address that it connects from; null for none
-     * @param uses how many hosts can join with it, from 1 to 64; null for 1 with {@code member}, and otherwise 5
+     * @param uses how many hosts can join with it, from 1 to 64, or to 10,000 for a fleet token; null for 1 with {@code member}, 100 for a fleet token, and otherwise 5
      * @param durationMillis the lifetime, from one second to one day
      */
     record CreateToken(

@@ -32,7 +32,7 @@ public record EnrollmentsView(
      * A join token without its secret.
      *
      * @param id the first part of the token
-     * @param group the group that agents may join; empty for a token that joins masters
+     * @param group the group that agents may join, or a prefix followed by {@code *}; empty for a token that joins masters
      * @param member the only member that may join; empty for any
      * @param hosts the hosts that an agent may claim besides the address that it connects from
      * @param usesLeft how many more hosts can join with it
@@ -57,7 +57,14 @@ public record EnrollmentsView(
      * @param issuer the master whose intermediate CA has signed it; empty for any other CA
      * @param expiresAtMillis the end of its validity
      * @param revoked whether its key or an issuer's key is revoked
+     * @param waiting whether the agent is new, and is ignored until an admin accepts it
      */
     public record CertificateInfo(
-            String group, String name, List<String> hosts, String issuer, long expiresAtMillis, boolean revoked) {}
+            String group,
+            String name,
+            List<String> hosts,
+            String issuer,
+            long expiresAtMillis,
+            boolean revoked,
+            boolean waiting) {}
 }

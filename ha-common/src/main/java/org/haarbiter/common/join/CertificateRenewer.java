@@ -42,6 +42,7 @@ public final class CertificateRenewer implements AutoCloseable {
             Executors.newSingleThreadScheduledExecutor(DaemonThreads.factory("certificate-renewer"));
     private final AtomicBoolean checkQueued = new AtomicBoolean();
     private volatile Roster roster;
+    private volatile boolean heard;
     private volatile @Nullable Problem problem;
 
     // Confined to the scheduler thread.
@@ -88,10 +89,25 @@ public final class CertificateRenewer implements AutoCloseable {
             return false;
         }
         roster = received;
+        queueCheck();
+        return true;
+    }
+
+    /**
+     * Records that a master has read a heartbeat. Until then the agent may be waiting for its acceptance, and does not ask for a database
+     * certificate: thousands of such agents would overload the join port. Does not block.
+     */
+    public synchronized void onHeard() {
+        if (!heard && !scheduler.isShutdown()) {
+            heard = true;
+            queueCheck();
+        }
+    }
+
+    private void queueCheck() {
         if (!checkQueued.getAndSet(true)) {
             scheduler.execute(this::check);
         }
-        return true;
     }
 
     /** Why the last check failed; null if it succeeded. */
@@ -115,7 +131,7 @@ public final class CertificateRenewer implements AutoCloseable {
                 renewedAt = now;
                 renewedAtVersion = current.version();
             }
-            if (database != null) {
+            if (database != null && heard) {
                 database.check(current, chain.get(0), now);
             }
             problem = null;

@@ -36,7 +36,8 @@ public final class JoinClient {
     private final JoinTransport transport;
     private final JoinTransport.Result scope;
 
-    private JoinClient(HostPort master, JoinToken token) throws JoinException, SSLException {
+    private JoinClient(HostPort master, JoinToken token, JoinRequest.Builder request)
+            throws JoinException, SSLException {
         this.masters = List.of(master);
         this.token = token;
         // This request has no secret, and the pin authenticates its response.
@@ -57,8 +58,7 @@ public final class JoinClient {
                 context(SslContextBuilder.forClient().trustManager(Pem.parseCertificates(ca))),
                 session -> verifier.verify(CertificateNames.of(session)),
                 null);
-        this.scope = transport.call(
-                masters, JoinRoute.TOKEN, JoinRequest.newBuilder().setToken(token.text()), RETRY_FOR);
+        this.scope = transport.call(masters, JoinRoute.TOKEN, request.setToken(token.text()), RETRY_FOR);
     }
 
     /**
@@ -67,8 +67,32 @@ public final class JoinClient {
      * @throws JoinException if either fails, or no leader responds for 15 s
      */
     public static JoinClient connect(HostPort master, JoinToken token) throws JoinException {
+        return connect(master, token, JoinRequest.newBuilder());
+    }
+
+    /** As {@link #connect(HostPort, JoinToken)}, for an agent of this group; empty for the token's only group. */
+    public static JoinClient connect(HostPort master, JoinToken token, String group) throws JoinException {
+        return connect(master, token, JoinRequest.newBuilder().setGroup(group));
+    }
+
+    /** As {@link #connect(HostPort, JoinToken)}, for an agent that has joined before with this key, and has this version of the roster. */
+    public static JoinClient reconnect(
+            HostPort master, JoinToken token, String group, String member, String keyId, long rosterVersion)
+            throws JoinException {
+        return connect(
+                master,
+                token,
+                JoinRequest.newBuilder()
+                        .setGroup(group)
+                        .setName(member)
+                        .setKeyId(keyId)
+                        .setRosterVersion(rosterVersion));
+    }
+
+    private static JoinClient connect(HostPort master, JoinToken token, JoinRequest.Builder request)
+            throws JoinException {
         try {
-            return new JoinClient(master, token);
+            return new JoinClient(master, token, request);
         } catch (SSLException | SettingsException e) {
             throw new JoinException("cannot use the CA of " + master + ": " + ErrorText.of(e), e);
         }
@@ -78,7 +102,7 @@ public final class JoinClient {
         return ((JdkSslContext) builder.sslProvider(SslProvider.JDK).build()).context();
     }
 
-    /** The token's group; throws for a master token. */
+    /** The group that the agent joins; throws for a master token. */
     public String group() throws JoinException {
         if (scope.body().getGroup().isEmpty()) {
             throw new JoinException(token + " joins masters (must be from 'hactl token create GROUP')");
@@ -89,6 +113,11 @@ public final class JoinClient {
     /** True if the token's group is adopted. */
     public boolean isGroupAdopted() {
         return scope.body().getAdopted();
+    }
+
+    /** After {@link #reconnect}: true if {@link #enrollAgent} would only replace a certificate that the masters accept. */
+    public boolean isEnrolled() {
+        return scope.body().getEnrolled();
     }
 
     /** The keys that must be the same in every master's file, as YAML; throws for a group's token. */
@@ -123,7 +152,7 @@ public final class JoinClient {
             Files.createDirectories(directory);
             JoinResponse response = enroll(
                     JoinRoute.ENROLL_AGENT,
-                    JoinRequest.newBuilder().setName(member).addAllHosts(hosts),
+                    JoinRequest.newBuilder().setGroup(group).setName(member).addAllHosts(hosts),
                     files.keyPair(files.key()),
                     hosts.get(0),
                     files);

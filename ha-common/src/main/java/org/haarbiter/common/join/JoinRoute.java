@@ -6,7 +6,7 @@ import org.haarbiter.common.model.text.EnumLabels;
 public enum JoinRoute {
     /** Returns the cluster ID and the root CAs, to any client. */
     CA,
-    /** Returns the group of a token; for a master token, the settings to copy. */
+    /** Returns the group that a token admits an agent to; for a master token, the settings to copy. */
     TOKEN,
     /** Issues an agent's first certificate. Needs a token of its group. */
     ENROLL_AGENT,

@@ -60,6 +60,11 @@ public record JoinToken(String id, String secret, String pin) {
         return new JoinToken(parts.group(1), parts.group(2), parts.group(3));
     }
 
+    /** Whether any of the sources of {@link #resolve} is present. */
+    public static boolean isGiven(@Nullable String option, @Nullable Path file, Map<String, String> environment) {
+        return option != null || file != null || environment.containsKey(VARIABLE);
+    }
+
     /** Takes the token from {@code --token} or {@code --token-file}, or else from {@link #VARIABLE}. */
     public static JoinToken resolve(@Nullable String option, @Nullable Path file, Map<String, String> environment)
             throws JoinException {

@@ -114,6 +114,10 @@ final class AgentAdmission implements LinkServerListener, AutoCloseable {
     public void onHeartbeat(AgentConnection from, Heartbeat heartbeat, long arrivedNanos) throws WireException {
         verifyReportedAddress(from, heartbeat.report());
         Enrollments enrollments = loop.state().enrollments();
+        if (enrollments.isPending(heartbeat.report().group(), heartbeat.report().member())) {
+            // Without a task, the agent does not poll the join port either.
+            return;
+        }
         if (enrollments.roster().version() > 0) {
             from.send(enrollments.passwordTask(
                     heartbeat.report().group(), heartbeat.report().member()));
@@ -210,6 +214,23 @@ final class AgentAdmission implements LinkServerListener, AutoCloseable {
     /** Drops the rejections that are older than ten heartbeat timeouts. */
     void expireRejections(long nowNanos) {
         rejections.values().removeIf(rejection -> nowNanos - rejection.nanos() > retentionNanos);
+    }
+
+    /** The problem of the agents that have joined with a fleet token, and are not accepted yet; empty if there are none. */
+    List<Problem> pendingAgents() {
+        Enrollments enrollments = loop.state().enrollments();
+        List<Enrollments.Holder> pending = enrollments.holders().values().stream()
+                .filter(holder -> holder.pending() && !enrollments.isRevoked(holder))
+                .toList();
+        return pending.isEmpty()
+                ? List.of()
+                : List.of(Problem.warning(
+                                ProblemCode.MEMBER_NOT_ACCEPTED,
+                                pending.size()
+                                        + " agent(s) have joined with a fleet token, and are ignored until an admin accepts them, such as "
+                                        + pending.get(0).label() + ".",
+                                "Accept those that you expect. Revoke the certificates of the others, and the token.")
+                        .withCommand("member accept --all"));
     }
 
     /** The problems of a group's recently rejected heartbeats. */

@@ -555,10 +555,7 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
                             AdminException.Kind.NOT_FOUND,
                             "this master issues no certificates (it must be set up with 'ha-master init' or 'ha-master join')"));
         }
-        return runQuery(
-                        local,
-                        (arbiter, masterInfo, now, timestampMillis) ->
-                                arbiter.state().enrollments())
+        return runQuery(local, (arbiter, masterInfo, now, timestampMillis) -> arbiter.state())
                 .thenApplyAsync(joinServer::view, viewExecutor);
     }
 
@@ -567,6 +564,19 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
         return runQuery(
                 true,
                 (arbiter, masterInfo, now, timestampMillis) -> ScrapeTargetBuilder.build(arbiter, masterInfo, now));
+    }
+
+    @Override
+    public CompletableFuture<Void> catchUp() {
+        return node.log()
+                .catchUp()
+                .thenCompose(ignored -> node.loop().query(Arbiter::isLeader))
+                .handle((leading, failure) -> {
+                    if (failure != null) {
+                        throw new CompletionException(notLeader(null));
+                    }
+                    return null;
+                });
     }
 
     @Override

@@ -422,7 +422,8 @@ public final class MasterNode implements AutoCloseable {
         TreeMap<String, AccessRole> roles = new TreeMap<>(shared.access().certificates());
         TlsDirectory directory = tls.directory();
         if (directory != null) {
-            // No change of the settings can lock out root on a master.
+            // No change of the settings can lock out root on a master, whose name would take precedence over its unit.
+            settings.masters().keySet().forEach(master -> roles.remove("admin@" + master));
             roles.put(
                     "OU=" + new CertificateAuthority(directory, settings.clusterId(), Clock.systemUTC()).adminUnit(),
                     AccessRole.ADMIN);
@@ -634,6 +635,7 @@ public final class MasterNode implements AutoCloseable {
         if (settings.self().raft().equals(log.leader())) {
             problems.addAll(peerProblems.problems());
             problems.addAll(dns.serverProblems());
+            problems.addAll(admission.pendingAgents());
             if (settings.masters().size() > 1 && log.members().size() == 1) {
                 problems.add(Problem.warning(
                                 ProblemCode.SINGLE_VOTER,
@@ -753,7 +755,7 @@ public final class MasterNode implements AutoCloseable {
             if (entry != null && settingsCommit.isDone()) {
                 settingsCommit = loop.commit(entry).whenComplete((index, failure) -> {
                     if (failure != null) {
-                        LOG.info("this master's settings are not logged yet: {}", failure.getMessage());
+                        LOG.info("this master's settings are not logged yet: {}", ErrorText.of(failure));
                     }
                 });
             }

@@ -314,6 +314,12 @@ abstract class MasterSetup implements Callable<Integer> {
         private @Nullable String group;
 
         @Option(
+                names = "--masters",
+                paramLabel = "N",
+                description = "Print the 'ha-master join' command for the other masters of 3 or 5.")
+        private int masters = 1;
+
+        @Option(
                 names = "--dns-zone",
                 paramLabel = "ZONE",
                 description = "Serve this zone with the embedded DNS server.")
@@ -335,6 +341,7 @@ abstract class MasterSetup implements Callable<Integer> {
             if (groupError != null) {
                 throw new SettingsException("--group: " + groupError, null);
             }
+            require(masters == 1 || masters == 3 || masters == 5, "--masters", masters, "1, 3 or 5");
             require(
                     clusterId == null || clusterId.matches("[A-Za-z0-9]([A-Za-z0-9-]{0,48}[A-Za-z0-9])?"),
                     "--cluster-id",
@@ -416,27 +423,41 @@ abstract class MasterSetup implements Callable<Integer> {
         @Override
         void finish(MasterHost host, MasterSettings settings) throws IOException, InterruptedException, JoinException {
             CertificateAuthority ca = authority(host, settings.clusterId());
-            JoinToken token = JoinToken.generate(ca.pin());
-            if (group != null) {
-                InitialTokenMessage message = InitialTokenMessage.newBuilder()
-                        .setId(token.id())
-                        .setHash(token.hash())
-                        .setGroup(group)
-                        .setExpiresAtMillis(ca.clock().millis() + JoinToken.DEFAULT_TTL.toMillis())
-                        .setActor(MasterMain.operator() + "@" + settings.name())
-                        .build();
-                host.tls().write(ca.initialTokenFile(), Base64.getEncoder().encodeToString(message.toByteArray()));
+            JoinToken agentToken = JoinToken.generate(ca.pin());
+            JoinToken masterToken = JoinToken.generate(ca.pin());
+            int missing = masters - Math.max(1, host.tls().roster().masters().size());
+            String tokens = (missing > 0 ? initialToken(masterToken, "", missing, settings) : "")
+                    + (group != null ? initialToken(agentToken, group, Enrollments.DEFAULT_TOKEN_USES, settings) : "");
+            if (!tokens.isEmpty()) {
+                host.tls().write(ca.initialTokenFile(), tokens);
             }
             host.start(
                     settings.name(),
                     () -> Files.exists(host.tls().rosterFile()) && !Files.exists(ca.initialTokenFile()),
                     out);
+            if (missing > 0) {
+                out.println("\nWithin an hour, run this as root on the hosts of " + missing + " more master(s):\n");
+                out.println("  ha-master join " + settings.self().join() + " --token " + masterToken.text());
+            }
             if (group != null) {
                 out.println("\nWithin an hour, run this as root on each database host of " + group + ":\n");
-                out.println("  ha-agent join " + settings.self().join() + " --token " + token.text());
+                out.println("  ha-agent join " + settings.self().join() + " --token " + agentToken.text());
             }
             out.println(
                     "\nTo add a group, run 'hactl token create GROUP'; to add masters, 'hactl token create --master'.");
+        }
+
+        /** A line of {@link CertificateAuthority#initialTokenFile}. */
+        private static String initialToken(JoinToken token, String scope, int uses, MasterSettings settings) {
+            InitialTokenMessage message = InitialTokenMessage.newBuilder()
+                    .setId(token.id())
+                    .setHash(token.hash())
+                    .setGroup(scope)
+                    .setUses(uses)
+                    .setExpiresAtMillis(System.currentTimeMillis() + JoinToken.DEFAULT_TTL.toMillis())
+                    .setActor(MasterMain.operator() + "@" + settings.name())
+                    .build();
+            return Base64.getEncoder().encodeToString(message.toByteArray()) + "\n";
         }
     }
 
@@ -464,12 +485,15 @@ abstract class MasterSetup implements Callable<Integer> {
 
         @Override
         void checkOptions(@Nullable MasterSettings existing) throws JoinException {
-            String pin = token().pin();
             try {
                 HostPort.parse(master);
             } catch (IllegalArgumentException e) {
                 throw new SettingsException("HOST:PORT: " + e.getMessage(), e);
             }
+            if (existing != null && !JoinToken.isGiven(tokenText, tokenFile, System.getenv())) {
+                return;
+            }
+            String pin = token().pin();
             if (existing != null) {
                 TlsDirectory files = Objects.requireNonNull(existing.tlsDirectory());
                 if (!new CertificateAuthority(files, existing.clusterId(), Clock.systemUTC())

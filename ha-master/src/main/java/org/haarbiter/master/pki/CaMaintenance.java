@@ -136,13 +136,15 @@ public final class CaMaintenance implements AutoCloseable {
         Holder holder = EnrollmentService.holder("", name, ca.intermediate(), self.hosts(), self);
         JoinRequest.Builder request = JoinRequest.newBuilder().setAddresses(EnrollmentService.toMessage(self));
         if (Files.exists(ca.initialTokenFile())) {
-            request.setInitialToken(
-                    InitialTokenMessage.parseFrom(Base64.getDecoder().decode(Files.readString(ca.initialTokenFile()))));
+            for (String line : Files.readAllLines(ca.initialTokenFile())) {
+                request.addInitialTokens(
+                        InitialTokenMessage.parseFrom(Base64.getDecoder().decode(line)));
+            }
         } else if (service.isRecorded(holder) && !service.state().isJoining(holder)) {
             return;
         }
         call(JoinRoute.REGISTER, request);
-        if (request.hasInitialToken()) {
+        if (request.getInitialTokensCount() > 0) {
             Files.delete(ca.initialTokenFile());
         }
     }

@@ -83,7 +83,7 @@ public record CertificateAuthority(TlsDirectory files, String cluster, Clock clo
         return files.path().resolve(SECRET_FILE);
     }
 
-    /** An {@code InitialTokenMessage} in Base64, until the master has submitted it. */
+    /** One {@code InitialTokenMessage} in Base64 on each line, until the master has submitted them. */
     public Path initialTokenFile() {
         return files.path().resolve("initial-token");
     }

@@ -153,17 +153,54 @@ public final class EnrollmentService {
         return token;
     }
 
-    JoinResponse.Builder describe(Token token) {
+    JoinResponse.Builder describe(Token token, JoinRequest request) throws JoinRejectedException {
+        if (token.group().isEmpty()) {
+            return JoinResponse.newBuilder().setSettings(commonKeys());
+        }
+        String group = group(token, request);
+        ClusterState current = loop.state();
+        Holder holder = current.enrollments().holder(group, request.getName());
         return JoinResponse.newBuilder()
-                .setGroup(token.group())
-                .setAdopted(loop.state().group(token.group()) != null)
-                .setSettings(token.group().isEmpty() ? commonKeys() : "");
+                .setGroup(group)
+                .setAdopted(current.group(group) != null)
+                .setEnrolled(holder != null
+                        && holder.keyId().equals(request.getKeyId())
+                        && Collections.disjoint(
+                                holder.keyIds(), current.enrollments().roster().revokedKeys())
+                        && current.enrollments().roster().version() == request.getRosterVersion()
+                        && EnrollmentEntries.CertificateIssued.acceptingGroup(current, token.id()) == null);
+    }
+
+    /** The group that a request joins with this token. */
+    private static String group(Token token, JoinRequest request) throws JoinRejectedException {
+        require(!token.group().isEmpty(), 403, "token " + token.id() + " joins masters, not agents");
+        String group = request.getGroup();
+        if (group.isEmpty()) {
+            require(
+                    !token.isForFleet(),
+                    400,
+                    "token " + token.id() + " is for the groups " + token.group() + "; name one with --group");
+            return token.group();
+        }
+        String error = NameSyntax.groupNameError(group);
+        require(error == null, 400, "group: " + error);
+        require(token.admits(group), 403, "token " + token.id() + " is for " + token.group() + ", not " + group);
+        return group;
+    }
+
+    /** Whether this is a new agent that an admin has yet to accept. A removed member is not new. */
+    static boolean isWaiting(ClusterState state, Holder holder) {
+        Group group = state.group(holder.group());
+        return !state.enrollments().isRevoked(holder)
+                && (holder.pending()
+                        || (group != null
+                                && !group.isAccepted(holder.name())
+                                && !group.history().membership().removed().contains(holder.name())));
     }
 
     JoinResponse.Builder enrollAgent(Token token, JoinRequest request, InetAddress source)
             throws JoinRejectedException, IOException, GeneralSecurityException {
-        String group = token.group();
-        require(!group.isEmpty(), 403, "token " + token.id() + " joins masters, not agents");
+        String group = group(token, request);
         String member = name(request);
         PublicKey key = provenKey(request);
         List<String> hosts = checkHosts(request.getHostsList());
@@ -191,7 +228,10 @@ public final class EnrollmentService {
     boolean mayHaveGroupSecret(String group, String member) {
         Holder holder = state().holder(group, member);
         Group adopted = loop.state().group(group);
-        return holder != null && !state().isRevoked(holder) && (adopted == null || adopted.isAccepted(member));
+        return holder != null
+                && !holder.pending()
+                && !state().isRevoked(holder)
+                && (adopted == null || adopted.isAccepted(member));
     }
 
     private boolean isOutsider(String group, String member) throws JoinRejectedException {
@@ -414,15 +454,14 @@ public final class EnrollmentService {
             require(result.accepted(), 503, result.message());
         }
         reconcileRoster();
-        if (request.hasInitialToken()) {
-            InitialTokenMessage initial = request.getInitialToken();
+        for (InitialTokenMessage initial : request.getInitialTokensList()) {
             Token token = new Token(
                     initial.getId(),
                     initial.getHash(),
                     initial.getGroup(),
                     "",
                     List.of(),
-                    Enrollments.DEFAULT_TOKEN_USES,
+                    initial.getUses(),
                     initial.getExpiresAtMillis(),
                     initial.getActor());
             await(loop.commit(millis -> new EnrollmentEntries.TokenCreated(token, "ha-master init", millis)));
@@ -481,7 +520,8 @@ public final class EnrollmentService {
                 KeyIds.of(chain),
                 hosts,
                 chain.get(0).getNotAfter().toInstant().toEpochMilli(),
-                addresses);
+                addresses,
+                false);
     }
 
     /** Whether the log has the key of this intermediate CA for the master of this name. */

@@ -43,6 +43,7 @@ import org.haarbiter.common.tls.Pem;
 import org.haarbiter.common.tls.TlsContext;
 import org.haarbiter.master.core.enrollment.Enrollments;
 import org.haarbiter.master.core.enrollment.Enrollments.Token;
+import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.raft.ReplicatedLog;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -54,6 +55,9 @@ public final class JoinServer implements AutoCloseable {
     private static final int MAX_ERROR_LENGTH = 500;
     /** Fewer than the threads: a request may wait for a DNS server that its sender controls. */
     private static final int MAX_CONCURRENT_PER_GROUP = 3;
+
+    /** About 20 joins a second. */
+    private static final int FLEET_RATES = 20;
 
     private static final Pattern IDENTITY = Pattern.compile("ha-arbiter://[^/]+/(?:master|agent/([^/]+))/([^/]+)");
 
@@ -109,7 +113,8 @@ public final class JoinServer implements AutoCloseable {
     }
 
     /** Describes the tokens and certificates for the admin API. Reads the CA file. */
-    public EnrollmentsView view(Enrollments state) {
+    public EnrollmentsView view(ClusterState cluster) {
+        Enrollments state = cluster.enrollments();
         Map<String, String> masters = new HashMap<>();
         state.holdersOf("").forEach(master -> masters.put(master.keyId(), master.name()));
         return new EnrollmentsView(
@@ -136,7 +141,8 @@ public final class JoinServer implements AutoCloseable {
                                         : "",
                                 holder.expiresAtMillis(),
                                 !Collections.disjoint(
-                                        holder.keyIds(), state.roster().revokedKeys())))
+                                        holder.keyIds(), state.roster().revokedKeys()),
+                                EnrollmentService.isWaiting(cluster, holder)))
                         .toList(),
                 service.describePasswords());
     }
@@ -170,11 +176,11 @@ public final class JoinServer implements AutoCloseable {
             case CA -> JoinResponse.newBuilder().setCluster(ca.cluster()).setCa(ca.roots());
             case TOKEN -> {
                 Token token = token(request);
-                yield throttled(http, token.group(), () -> service.describe(token));
+                yield throttled(http, token, request, () -> service.describe(token, request));
             }
             case ENROLL_AGENT -> {
                 Token token = token(request);
-                yield throttled(http, token.group(), () -> service.enrollAgent(token, request, source));
+                yield throttled(http, token, request, () -> service.enrollAgent(token, request, source));
             }
             case ENROLL_MASTER -> {
                 Token token = token(request);
@@ -186,7 +192,7 @@ public final class JoinServer implements AutoCloseable {
                 Matcher agent = identity(leaf);
                 requireLeader();
                 yield throttled(
-                        http, agent.group(1), () -> service.renewAgent(agent.group(1), agent.group(2), leaf, source));
+                        http, share(agent), () -> service.renewAgent(agent.group(1), agent.group(2), leaf, source));
             }
             case REPLICATION_PASSWORD -> {
                 List<X509Certificate> chain = peerChain(http, tls.rules().anyClusterAgent());
@@ -194,7 +200,7 @@ public final class JoinServer implements AutoCloseable {
                 requireLeader();
                 yield throttled(
                         http,
-                        agent.group(1),
+                        share(agent),
                         () -> service.replicationPassword(agent.group(1), agent.group(2), chain, request, source));
             }
             case CERTIFY_DATABASE -> {
@@ -204,7 +210,7 @@ public final class JoinServer implements AutoCloseable {
                 requireLeader();
                 yield throttled(
                         http,
-                        agent.group(1),
+                        share(agent),
                         () -> service.certifyDatabase(agent.group(1), agent.group(2), leaf, request));
             }
             case RENEW_INTERMEDIATE -> {
@@ -275,11 +281,31 @@ public final class JoinServer implements AutoCloseable {
                 .orElseThrow();
     }
 
+    /** Pending agents have one share of their own, so that they cannot use up that of a running group. */
+    private String share(Matcher agent) {
+        return service.state().isPending(agent.group(1), agent.group(2)) ? "(pending)" : agent.group(1);
+    }
+
+    /** A fleet token may name any number of groups, so it gets a fixed number of their rates, and the threads of one. */
+    private JoinResponse.Builder throttled(
+            HttpListener.Request http, Token token, JoinRequest request, Operation operation)
+            throws JoinRejectedException, IOException, GeneralSecurityException {
+        String rate = token.isForFleet()
+                ? token.group() + Math.floorMod(request.getGroup().hashCode(), FLEET_RATES)
+                : token.group();
+        return throttled(http, token.group(), rate, operation);
+    }
+
     private JoinResponse.Builder throttled(HttpListener.Request http, String group, Operation operation)
+            throws JoinRejectedException, IOException, GeneralSecurityException {
+        return throttled(http, group, group, operation);
+    }
+
+    private JoinResponse.Builder throttled(HttpListener.Request http, String group, String rate, Operation operation)
             throws JoinRejectedException, IOException, GeneralSecurityException {
         Semaphore slots = groupSlots.computeIfAbsent(group, name -> new Semaphore(MAX_CONCURRENT_PER_GROUP));
         require(
-                groupLimiter.tryAcquire(group, Ticker.SYSTEM.nanos()) && slots.tryAcquire(),
+                groupLimiter.tryAcquire(rate, Ticker.SYSTEM.nanos()) && slots.tryAcquire(),
                 429,
                 "too many requests for this group");
         try {

@@ -450,7 +450,16 @@ class StateCodecTest {
         entries.add(new EnrollmentEntries.TokenCreated(
                 new Enrollments.Token("t", "00", "", "", List.of(), 2, 99, "me"), "growth", 19));
         entries.add(new EnrollmentEntries.CertificateIssued(
-                new Enrollments.Holder("", "m", List.of("key"), master.hosts(), 99, master), "t", "10.0.0.1", 19));
+                new Enrollments.Holder("", "m", List.of("key"), master.hosts(), 99, master, false),
+                "t",
+                "10.0.0.1",
+                19));
+        Enrollments.Holder pending =
+                new Enrollments.Holder("shard", "a", List.of("other"), List.of("a"), 99, null, false);
+        entries.add(new EnrollmentEntries.TokenCreated(
+                new Enrollments.Token("fleet", "00", "*", "", List.of(), 2, 99, "me"), "rollout", 19));
+        entries.add(new EnrollmentEntries.CertificateIssued(pending, "fleet", "10.0.0.2", 19));
+        entries.add(new EnrollmentEntries.AgentAccepted(pending, "me", "expected", 19));
         entries.add(new EnrollmentEntries.TokenRevoked("t", "me", "done", 19));
         entries.add(new EnrollmentEntries.RosterChanged(List.of(master.raft()), 19));
         entries.add(new EnrollmentEntries.RosterChanged(List.of(), 19));

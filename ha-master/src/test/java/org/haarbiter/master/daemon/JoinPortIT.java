@@ -110,6 +110,69 @@ class JoinPortIT {
     }
 
     @Test
+    void fleetTokenGivesNoSecretUntilAnAdminAcceptsTheAgentAtItsHost() throws Exception {
+        JoinToken fleet = master.token(group + "-*");
+        String shard = group + "-1";
+        assertThatThrownBy(() -> master.token(group + "-*", "10.0.0.1"))
+                .hasMessageContaining("omitted for a fleet token");
+        assertThatThrownBy(() -> JoinClient.connect(master.join, fleet)).hasMessageContaining("name one with --group");
+        assertThatThrownBy(() -> JoinClient.connect(master.join, fleet, group)).hasMessageContaining("not " + group);
+        assertThatThrownBy(() -> JoinClient.connect(master.join, fleet, group + "-/"))
+                .hasMessageContaining("must be");
+        assertThatThrownBy(() -> JoinClient.connect(master.join, token, shard)).hasMessageContaining("not " + shard);
+        JoinClient client = JoinClient.connect(master.join, fleet, shard);
+        assertThat(client.enrollAgent("a", List.of(host), files("a").path()).groupSecret())
+                .isEmpty();
+
+        JoinTransport agent = JoinTransport.of(tls("a"));
+        assertThat(send(agent, JoinRoute.RENEW_AGENT, JoinRequest.newBuilder()).status())
+                .isEqualTo(200);
+        assertThat(enroll(master.token(shard), "a", "a").groupSecret())
+                .as("with the group's own token")
+                .isEmpty();
+        assertThat(fetchPassword(agent, JoinRequest.newBuilder()).getSecret()).isEmpty();
+        assertThat(send(agent, JoinRoute.CERTIFY_DATABASE, JoinRequest.newBuilder())
+                        .status())
+                .isEqualTo(403);
+        assertThat(master.node.statusProblems())
+                .anyMatch(problem -> problem.message().contains(shard + "/a"));
+
+        assertThat(master.execute(new AdminCommand.AcceptMember(shard, "a", "10.0.0.1", "alice", "expected")))
+                .contains("has joined from " + host);
+        assertThat(master.execute(new AdminCommand.AcceptMember(shard, "a", host, "alice", "expected")))
+                .contains("is accepted");
+        assertThat(fetchPassword(agent, JoinRequest.newBuilder()).getSecret()).hasSize(32);
+        client.enrollAgent("b", List.of(host), files("b").path());
+        assertThat(master.execute(new AdminCommand.AcceptMember(shard, "b", null, "alice", "expected")))
+                .contains("is accepted");
+        assertThat(client.enrollAgent("a", List.of(host), files("a").path()).groupSecret())
+                .as("a repeated join")
+                .hasSize(32);
+    }
+
+    @Test
+    void agentIsEnrolledOnlyWithItsValidKeyAndTheCurrentRoster() throws Exception {
+        enroll(token, "a", "a");
+        String key = KeyIds.of(files("a").keyPair(files("a").key()).getPublic());
+        long version = files("a").roster().version();
+        assertThat(JoinClient.reconnect(master.join, token, group, "a", key, version)
+                        .isEnrolled())
+                .isTrue();
+        assertThat(JoinClient.reconnect(master.join, token, group, "a", "other", version)
+                        .isEnrolled())
+                .isFalse();
+        assertThat(JoinClient.reconnect(master.join, token, group, "a", key, version - 1)
+                        .isEnrolled())
+                .isFalse();
+
+        master.execute(new AdminCommand.RevokeCertificate(group, "a", false, "alice", "stolen"));
+        long revoked = master.node.loop().state().enrollments().roster().version();
+        assertThat(JoinClient.reconnect(master.join, token, group, "a", key, revoked)
+                        .isEnrolled())
+                .isFalse();
+    }
+
+    @Test
     void newGroupOfTheSameNameGetsAnotherPasswordThatARevokedHostCannotFetch() throws Exception {
         String leaked = enroll(token, "a", "a").groupSecret();
         JoinTransport stolen = JoinTransport.of(tls("a"));
@@ -302,7 +365,7 @@ class JoinPortIT {
     void concurrentRequestsForOneNameEnrollOneKey() {
         ClusterState state = master.node.loop().state();
         for (String key : List.of("first", "second")) {
-            Enrollments.Holder holder = new Enrollments.Holder(group, "a", List.of(key), List.of(host), 0, null);
+            Enrollments.Holder holder = new Enrollments.Holder(group, "a", List.of(key), List.of(host), 0, null, false);
             state = new EnrollmentEntries.CertificateIssued(holder, token.id(), host, 0).applyTo(state, 1_000);
         }
         assertThat(state.enrollments().holdersOf(group))

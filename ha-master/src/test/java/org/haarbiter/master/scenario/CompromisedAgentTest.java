@@ -130,7 +130,7 @@ class CompromisedAgentTest extends TenGroupFixture {
 
     @Test
     void memberTokenDoesNotUndoRemoval() {
-        Enrollments.Holder holder = new Enrollments.Holder("g0", "d", List.of("key"), List.of("d"), 9, null);
+        Enrollments.Holder holder = new Enrollments.Holder("g0", "d", List.of("key"), List.of("d"), 9, null, false);
         apply(new EnrollmentEntries.TokenCreated(
                 new Enrollments.Token("t", "00", "g0", "d", List.of(), 1, 9, "ann"), "test", 0));
         apply(new EnrollmentEntries.CertificateIssued(holder, "t", "d", 0));

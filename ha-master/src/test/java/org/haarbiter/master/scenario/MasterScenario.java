@@ -229,7 +229,8 @@ final class MasterScenario {
             case "accept" ->
                 submit(
                         requireLeader(line),
-                        new AdminCommand.AcceptMember(GROUP, line.argument(0, "member"), "ann", "it is expected"));
+                        new AdminCommand.AcceptMember(
+                                GROUP, line.argument(0, "member"), null, "ann", "it is expected"));
             case "confirm" -> submit(requireLeader(line), confirmCommand(line));
             case "unschedule" ->
                 submit(requireLeader(line), new AdminCommand.CancelSwitchover(GROUP, "ann", "postponed"));

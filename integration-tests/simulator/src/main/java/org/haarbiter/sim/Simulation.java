@@ -550,7 +550,7 @@ public final class Simulation {
                     group.servers.stream()
                             .filter(server -> !committed.isAccepted(server.name))
                             .forEach(server -> world.command(new AdminCommand.AcceptMember(
-                                    group.name, server.name, "operator", "it is expected")));
+                                    group.name, server.name, null, "operator", "it is expected")));
                 }
                 if (committed != null) {
                     rebuildDiverged(world, group, committed);

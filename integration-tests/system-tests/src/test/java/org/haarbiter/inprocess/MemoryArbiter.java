@@ -286,7 +286,8 @@ final class MemoryArbiter implements AutoCloseable {
                 .filter(name -> group.name().equals(groupsByMember.get(name))
                         && !group.members().containsKey(name))
                 .toList();
-        late.forEach(name -> trySubmit(new AdminCommand.AcceptMember(group.name(), name, "test", "it started late")));
+        late.forEach(
+                name -> trySubmit(new AdminCommand.AcceptMember(group.name(), name, null, "test", "it started late")));
         return late.isEmpty();
     }
 

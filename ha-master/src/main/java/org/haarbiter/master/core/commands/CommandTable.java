@@ -40,7 +40,13 @@ public final class CommandTable {
             onGroup(AdminCommand.Rebuild.class, MemberCommands::rebuild),
             onGroup(AdminCommand.StartDowntime.class, MemberCommands::startDowntime),
             onGroup(AdminCommand.EndDowntime.class, MemberCommands::endDowntime),
-            onSnapshot(AdminCommand.AcceptMember.class, MemberCommands::accept),
+            new Handler<>(
+                    AdminCommand.AcceptMember.class,
+                    true,
+                    (command, state, snapshot, millis) ->
+                            state.enrollments().isPending(command.group(), command.member())
+                                    ? EnrollmentCommands.acceptPending(state, command, millis)
+                                    : MemberCommands.accept(snapshot.get(), command)),
             onGroup(AdminCommand.RemoveMember.class, MemberCommands::removeMember),
             onGroup(AdminCommand.ConfirmAddresses.class, AddressCommands::confirm)
                     .checking(CommandArguments::moves),
@@ -118,6 +124,11 @@ public final class CommandTable {
         if (undone != null) {
             AdminCommand reverse = ChangeCommands.reverse(undone, "", "");
             return reverse == null ? "" : databaseGroup(state, reverse);
+        }
+        if (command instanceof AdminCommand.AcceptMember accept
+                && state.enrollments().isPending(accept.group(), accept.member())) {
+            // Its entry belongs to no group, and the group may be unknown.
+            return "";
         }
         return handler(command).usesSnapshot() ? Objects.requireNonNullElse(command.group(), "") : "";
     }

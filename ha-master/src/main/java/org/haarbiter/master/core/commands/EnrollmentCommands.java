@@ -21,7 +21,8 @@ final class EnrollmentCommands {
     static void checkToken(AdminCommand.CreateToken command) {
         String group = command.group();
         require(command.master() == (group == null), "group", group, "given if and only if master is false");
-        String groupError = group == null ? null : NameSyntax.groupNameError(group);
+        // A prefix is valid if some group could begin with it.
+        String groupError = group == null ? null : NameSyntax.groupNameError(group.replaceFirst("\\*$", "0"));
         if (groupError != null) {
             throw new InvalidCommandException("group", groupError);
         }
@@ -32,17 +33,23 @@ final class EnrollmentCommands {
         String member = command.member();
         require(
                 member == null
-                        || (group != null && NameSyntax.NAME.matcher(member).matches()),
+                        || (group != null
+                                && !isForFleet(command)
+                                && NameSyntax.NAME.matcher(member).matches()),
                 "member",
                 member,
-                "given with a group, and " + NameSyntax.NAME_EXPECTED);
-        long maxUses = member == null ? Enrollments.MAX_HOLDERS_PER_GROUP : 1;
+                "given with a single group, and " + NameSyntax.NAME_EXPECTED);
+        long maxUses = isForFleet(command)
+                ? Enrollments.MAX_FLEET_TOKEN_USES
+                : member == null ? Enrollments.MAX_HOLDERS_PER_GROUP : 1;
         require(
                 uses(command) >= 1 && uses(command) <= maxUses,
                 "uses",
                 command.uses(),
                 member == null ? "1 to " + maxUses : "1 with a member");
         List<String> hosts = hosts(command);
+        // An admin accepts an agent by its host, so that must be where its request came from.
+        require(hosts.isEmpty() || !isForFleet(command), "hosts", hosts, "omitted for a fleet token");
         require(
                 hosts.size() <= Enrollments.MAX_HOSTS && hosts.stream().allMatch(Enrollments.HOST.asMatchPredicate()),
                 "hosts",
@@ -106,9 +113,29 @@ final class EnrollmentCommands {
                 "the key of " + holder.label() + " is revoked");
     }
 
+    /** Accepts an agent that has enrolled with a fleet token. Its group need not be known yet, because its heartbeats are ignored. */
+    static CommandOutcome acceptPending(ClusterState state, AdminCommand.AcceptMember command, long timestampMillis) {
+        Enrollments.Holder holder =
+                Objects.requireNonNull(state.enrollments().holder(command.group(), command.member()));
+        String hosts = String.join(", ", holder.hosts());
+        if (state.enrollments().isRevoked(holder)) {
+            return CommandOutcome.rejected("the key of " + holder.label() + " is revoked");
+        }
+        if (command.host() != null && !holder.hosts().equals(List.of(command.host()))) {
+            return CommandOutcome.rejected(holder.label() + " has joined from " + hosts + ", not " + command.host());
+        }
+        return CommandOutcome.accepted(
+                new EnrollmentEntries.AgentAccepted(holder, command.actor(), command.reason(), timestampMillis),
+                holder.label() + " at " + hosts + " is accepted");
+    }
+
+    private static boolean isForFleet(AdminCommand.CreateToken command) {
+        return command.group() != null && command.group().endsWith("*");
+    }
+
     private static long uses(AdminCommand.CreateToken command) {
-        return Objects.requireNonNullElse(
-                command.uses(), command.member() == null ? Enrollments.DEFAULT_TOKEN_USES : 1L);
+        long forAnyName = isForFleet(command) ? Enrollments.DEFAULT_FLEET_TOKEN_USES : Enrollments.DEFAULT_TOKEN_USES;
+        return Objects.requireNonNullElse(command.uses(), command.member() == null ? forAnyName : 1L);
     }
 
     static CommandOutcome rotatePassword(

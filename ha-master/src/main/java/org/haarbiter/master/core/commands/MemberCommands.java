@@ -57,6 +57,9 @@ final class MemberCommands {
                     + (waiting.isEmpty() ? "start its agent first" : "waiting: " + String.join(", ", waiting.keySet()))
                     + ")");
         }
+        if (command.host() != null && !address.host().equals(command.host())) {
+            return CommandOutcome.rejected(name + " reports from " + address.host() + ", not " + command.host());
+        }
         return CommandOutcome.accepted(
                 new MemberEntries.MemberAccepted(
                         group.name(), name, address, command.actor(), command.reason(), snapshot.timestampMillis()),

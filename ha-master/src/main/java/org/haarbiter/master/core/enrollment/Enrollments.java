@@ -36,6 +36,12 @@ public record Enrollments(
     /** Enough for a large group or a quorum of five. */
     public static final int DEFAULT_TOKEN_USES = 5;
 
+    /** Bounds what a stolen fleet token can add to the state; enough for 2,500 groups of four. */
+    public static final int MAX_FLEET_TOKEN_USES = 10_000;
+
+    /** Enough for a first rollout. */
+    public static final int DEFAULT_FLEET_TOKEN_USES = 100;
+
     /** The most hosts in one token or certificate. */
     public static final int MAX_HOSTS = 16;
 
@@ -46,7 +52,7 @@ public record Enrollments(
      * A join token.
      *
      * @param hash the SHA-256 of its secret
-     * @param group the group that agents may join; empty for a token that joins masters
+     * @param group the group that agents may join, or a prefix followed by {@code *} for a fleet token; empty for a token that joins masters
      * @param member the only name that may join, which the token also accepts as a member; empty for any name
      * @param hosts the hosts that an agent may claim besides the address that it connects from
      * @param usesLeft how many more keys it can enroll. Repeating a join with the same key is free
@@ -62,6 +68,16 @@ public record Enrollments(
             String actor) {
         public Token {
             hosts = List.copyOf(hosts);
+        }
+
+        /** Whether it enrolls agents of many groups, which are then {@linkplain Holder#pending pending}. */
+        public boolean isForFleet() {
+            return group.endsWith("*");
+        }
+
+        /** Whether agents of this group may join. */
+        public boolean admits(String name) {
+            return isForFleet() ? name.startsWith(group.substring(0, group.length() - 1)) : name.equals(group);
         }
 
         /** Who may join, for the audit log. */
@@ -83,6 +99,8 @@ public record Enrollments(
      * @param group empty for a master
      * @param keyIds the holder's key ID, followed by those of its issuers below the root
      * @param addresses a master's addresses; null for an agent
+     * @param pending true from an enrollment with a fleet token until an admin accepts the agent. Every host of a fleet sees that token, so the
+     *     masters ignore the agent meanwhile and give it no secret, even if its group is not adopted
      */
     public record Holder(
             String group,
@@ -90,7 +108,8 @@ public record Enrollments(
             List<String> keyIds,
             List<String> hosts,
             long expiresAtMillis,
-            @Nullable MasterAddresses addresses) {
+            @Nullable MasterAddresses addresses,
+            boolean pending) {
         public Holder {
             keyIds = List.copyOf(keyIds);
             hosts = List.copyOf(hosts);
@@ -98,6 +117,11 @@ public record Enrollments(
 
         String id() {
             return group + "/" + name;
+        }
+
+        /** This holder, pending or not. */
+        public Holder withPending(boolean value) {
+            return new Holder(group, name, keyIds, hosts, expiresAtMillis, addresses, value);
         }
 
         /** The ID of the holder's own key. */
@@ -120,6 +144,12 @@ public record Enrollments(
     /** The agent of this name, or the master if the group is empty; null if it is not enrolled. */
     public @Nullable Holder holder(String group, String name) {
         return holders.get(group + "/" + name);
+    }
+
+    /** Whether the agent of this name is {@linkplain Holder#pending pending}. */
+    public boolean isPending(String group, String name) {
+        Holder holder = holder(group, name);
+        return holder != null && holder.pending();
     }
 
     /** A group's agents, or the masters if the group is empty. */

@@ -77,7 +77,10 @@ public record RuleSettings(
      * @param heartbeatIntervalMillis the longest time between two reports of a healthy agent
      */
     public record Waits(
-            int drainTimeoutMillis, int adoptionDelayMillis, int syncReplicaTimeoutMillis, int heartbeatIntervalMillis) {
+            int drainTimeoutMillis,
+            int adoptionDelayMillis,
+            int syncReplicaTimeoutMillis,
+            int heartbeatIntervalMillis) {
         /** How long a sync replica may fail before another takes its place, in ns. Commits then continue within the timeout. */
         public long standInDelayNanos() {
             return Nanos.ofMillis(syncReplicaTimeoutMillis) / 2;

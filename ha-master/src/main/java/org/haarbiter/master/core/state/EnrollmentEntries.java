@@ -123,12 +123,15 @@ public final class EnrollmentEntries {
                     ? before
                     : before.withTokens(ClusterState.persistent(before.tokens()).plus(token, used.used()));
 
+            boolean pending = before.hasKeyOf(holder)
+                    ? before.isPending(holder.group(), holder.name()) && group == null
+                    : used != null && used.isForFleet();
             String text = holder.label() + " at " + String.join(", ", holder.hosts()) + " has a certificate until "
                     + Instant.ofEpochMilli(holder.expiresAtMillis())
                     + (group == null ? "" : ", and is accepted as a member");
             return (group == null ? state : state.withAccepted(group, holder.name()))
                     .withEnrollments(
-                            after.withHolder(holder),
+                            after.withHolder(holder.withPending(pending)),
                             event(
                                     index,
                                     this,
@@ -137,6 +140,31 @@ public final class EnrollmentEntries {
                                     token.isEmpty() ? "arbiter" : "token " + token,
                                     text,
                                     details("key", holder.keyId(), "source", source)));
+        }
+    }
+
+    /** An admin has accepted the pending agent with this key and these hosts. In an adopted group, that also accepts it as a member. */
+    @LogEntry.Kind("agent-accepted")
+    public record AgentAccepted(Enrollments.Holder holder, String actor, String reason, long timestampMillis)
+            implements AtAnyEpoch {
+
+        @Override
+        public ClusterState applyTo(ClusterState state, long index) {
+            Enrollments before = state.enrollments();
+            Enrollments.Holder current = before.holder(holder.group(), holder.name());
+            if (current == null
+                    || !current.pending()
+                    || !before.hasKeyOf(holder)
+                    || !current.hosts().equals(holder.hosts())
+                    || before.isRevoked(current)) {
+                return state;
+            }
+            Group group = state.group(holder.group());
+            String text = holder.label() + " at " + String.join(", ", holder.hosts()) + " is accepted: " + reason;
+            return (group == null ? state : state.withAccepted(group, holder.name()))
+                    .withEnrollments(
+                            before.withHolder(current.withPending(false)),
+                            event(index, this, 0, "agent-accepted", actor, text, details("key", holder.keyId())));
         }
     }
 
