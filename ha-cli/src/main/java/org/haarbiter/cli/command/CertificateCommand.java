@@ -37,7 +37,8 @@ final class CertificateCommand extends ParentCommand {
                             each.revoked()
                                     ? "revoked"
                                     : Instant.ofEpochMilli(each.expiresAtMillis())
-                                            .toString()))
+                                                    .toString()
+                                            + (each.waiting() ? " (not accepted)" : "")))
                     .toList();
             out().print(hactl().printer().table(List.of("GROUP", "NAME", "HOSTS", "ISSUER", "EXPIRES"), rows));
         }

@@ -30,11 +30,6 @@ import picocli.CommandLine.Parameters;
                     + " its addresses or none."
         })
 final class ConfirmAddressCommand extends MutatingCommand {
-    /** After this many groups, requests are paced to stay below the admin port's rate limit. */
-    private static final int UNPACED_GROUPS = 500;
-
-    private static final long PACE_MILLIS = 5;
-
     @Parameters(index = "0", arity = "0..1", paramLabel = "GROUP", description = "The group's name.")
     private @Nullable String group;
 
@@ -182,9 +177,7 @@ final class ConfirmAddressCommand extends MutatingCommand {
             String name = entry.getKey();
             String progressMessage =
                     report.confirmed().size() + " group(s) were confirmed; run the command again for the others";
-            if (++sent > UNPACED_GROUPS) {
-                sleep(PACE_MILLIS, progressMessage);
-            }
+            pace(++sent, progressMessage);
             CommandResult result;
             try {
                 result = submit(client, new AdminCommand.ConfirmAddresses(name, entry.getValue(), user(), reason()))

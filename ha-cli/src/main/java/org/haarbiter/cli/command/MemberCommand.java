@@ -11,27 +11,8 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "member",
         description = "Accepts and removes members, and confirms their new addresses.",
-        subcommands = {MemberCommand.Accept.class, MemberCommand.Remove.class, ConfirmAddressCommand.class})
+        subcommands = {AcceptMemberCommand.class, MemberCommand.Remove.class, ConfirmAddressCommand.class})
 final class MemberCommand extends ParentCommand {
-
-    @Command(
-            name = "accept",
-            description = "Lets a new server join an adopted group. Until then the masters ignore its agent, and hactl"
-                    + " status shows its name and address. A member can read all data, and can become the primary.")
-    static final class Accept extends MutatingCommand {
-
-        @Parameters(index = "0", paramLabel = "GROUP", description = "The group's name.")
-        private String group = "";
-
-        @Parameters(index = "1", paramLabel = "MEMBER", description = "The new member's name.")
-        private String member = "";
-
-        @Override
-        int run(AdminClient client) throws CliException {
-            send(client, new AdminCommand.AcceptMember(group, member, user(), reason()));
-            return ExitCode.OK;
-        }
-    }
 
     @Command(
             name = "remove",

@@ -9,6 +9,8 @@ import picocli.CommandLine.Option;
 
 /** A command that changes state. It requires a reason and is recorded in the audit log with the operator's name. */
 abstract class MutatingCommand extends ArbiterCommand {
+    private static final int UNPACED_REQUESTS = 500;
+    private static final long PACE_MILLIS = 5;
 
     @Option(
             names = "--reason",
@@ -33,6 +35,13 @@ abstract class MutatingCommand extends ArbiterCommand {
     final CommandResult send(AdminClient client, AdminCommand command) throws CliException {
         checkReason();
         return submitAndPrint(client, command);
+    }
+
+    /** Keeps a long series of requests below the admin port's rate limit. Call it before each, with its number. */
+    static void pace(int request, String interruptMessage) throws CliException {
+        if (request > UNPACED_REQUESTS) {
+            sleep(PACE_MILLIS, interruptMessage);
+        }
     }
 
     /**

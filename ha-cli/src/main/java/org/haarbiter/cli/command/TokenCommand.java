@@ -29,7 +29,9 @@ final class TokenCommand extends ParentCommand {
         @Parameters(
                 arity = "0..1",
                 paramLabel = "GROUP",
-                description = "The group that agents may join; it may be new.")
+                description =
+                        "The group that agents may join; it may be new. With a prefix such as 'shard-*', a fleet token: each host names its"
+                                + " group, and is ignored until hactl member accept.")
         private @Nullable String group;
 
         @Option(names = "--master", description = "Join masters instead. Such a token gives control of all groups.")
@@ -44,7 +46,8 @@ final class TokenCommand extends ParentCommand {
         @Option(
                 names = "--uses",
                 paramLabel = "N",
-                description = "How many hosts can join with it, at most 64. Default: 5, or 1 with --member.")
+                description =
+                        "How many hosts can join with it, at most 64, or 10000 for a fleet token. Default: 5, 100 for a fleet token, and 1 with --member.")
         private @Nullable Long uses;
 
         @Option(names = "--ttl", paramLabel = "DURATION", description = "The lifetime, at most 24h. Default: 1h.")
@@ -94,7 +97,8 @@ final class TokenCommand extends ParentCommand {
                         .toString());
             } else {
                 out().println((master ? "ha-master" : "ha-agent") + " join " + view.joinAddress() + " --token "
-                        + token.text() + (member == null ? "" : " --member " + member));
+                        + token.text() + (member == null ? "" : " --member " + member)
+                        + (group != null && group.endsWith("*") ? " --group GROUP" : ""));
             }
             return ExitCode.OK;
         }
