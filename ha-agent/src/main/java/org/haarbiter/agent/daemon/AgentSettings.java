@@ -12,6 +12,7 @@ import org.haarbiter.agent.engine.EngineContext;
 import org.haarbiter.agent.engine.EngineSettings;
 import org.haarbiter.common.logging.LogSettings;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.VirtualIpStatus;
 import org.haarbiter.common.model.text.EnumLabels;
 import org.haarbiter.common.settings.SettingsException;
@@ -68,6 +69,25 @@ public record AgentSettings(
      */
     public static AgentSettings read(Path file) {
         return SettingsReader.file(file).read(AgentSettings::from);
+    }
+
+    /** The errors in the text of a settings file, each as {@code KEY: ...}. They include a host that cannot hold the virtual IPs. */
+    public static List<String> errors(String yaml) {
+        SettingsReader.Checked<AgentSettings> checked;
+        try {
+            checked = SettingsReader.text("", yaml).readLeniently(AgentSettings::from);
+        } catch (SettingsException e) {
+            return e.errors().stream()
+                    .map(error -> error.replaceFirst("^:\\d+: ", ""))
+                    .toList();
+        }
+        List<String> errors = new ArrayList<>(checked.errors());
+        Problem problem =
+                checked.settings().virtualIps().isEmpty() ? null : VirtualIpHolder.checkHost(checked.settings());
+        if (problem != null) {
+            errors.add(VIRTUAL_IPS + ": " + problem.message() + " " + problem.remedy());
+        }
+        return errors;
     }
 
     /** Where other hosts can read the metrics; null if they cannot. */

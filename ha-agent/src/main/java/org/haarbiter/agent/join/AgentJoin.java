@@ -14,6 +14,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
+import org.haarbiter.agent.daemon.AgentSettings;
 import org.haarbiter.agent.engine.ReplicationAccount;
 import org.haarbiter.common.join.AgentEnrollment;
 import org.haarbiter.common.join.JoinClient;
@@ -22,19 +23,20 @@ import org.haarbiter.common.join.JoinToken;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.settings.Credentials;
+import org.haarbiter.common.settings.SettingsException;
 import org.haarbiter.common.tls.TlsDirectory;
+import org.jspecify.annotations.Nullable;
 import org.snakeyaml.engine.v2.api.Dump;
 import org.snakeyaml.engine.v2.api.DumpSettings;
-import org.snakeyaml.engine.v2.api.Load;
-import org.snakeyaml.engine.v2.api.LoadSettings;
 import org.snakeyaml.engine.v2.common.FlowStyle;
 
-/** {@code ha-agent join}. It checks the server and the token before its first change, and can be repeated. */
+/** A server's first {@code ha-agent join}. It checks the server, the token and the options before its first change, and can be repeated after a failure. */
 final class AgentJoin {
     static final String HEADER = "# Written by 'ha-agent join', and removed by 'ha-agent leave'.\n";
     static final List<String> OPTIONS = List.of(
             "--token",
             "--token-file",
+            "--group",
             "--site",
             "--member",
             "--address",
@@ -45,13 +47,29 @@ final class AgentJoin {
             "--admin-credentials-file",
             "--account-prefix",
             "--port-offset",
+            "--set",
+            "--prune",
             "--no-wait",
             "--dry-run");
 
-    private static final int AGENT_PORT = 7401;
-    private static final int BACKUP_PORT = 7404;
-    private static final int METRICS_PORT = 9101;
-    private static final int HEALTH_PORT = 9201;
+    /** As conf/ha-agent-virtual-ip.conf, which gives the reasons. */
+    static final String VIRTUAL_IP_DROP_IN = """
+            [Unit]
+            Wants=network-online.target
+            After=network-online.target
+
+            [Service]
+            AmbientCapabilities=CAP_NET_RAW
+            CapabilityBoundingSet=CAP_NET_RAW
+            RestrictAddressFamilies=AF_PACKET
+            """;
+
+    static final int AGENT_PORT = 7401;
+    static final int BACKUP_PORT = 7404;
+    static final int METRICS_PORT = 9101;
+    static final int HEALTH_PORT = 9201;
+
+    static final int MAX_PORT_OFFSET = 50_000;
 
     private final HostOptions options;
     private final HostChanges changes;
@@ -63,7 +81,8 @@ final class AgentJoin {
     /** Throws IllegalArgumentException for invalid options. */
     AgentJoin(HostOptions options, HostChanges changes) throws IOException {
         if (options.operands().size() != 1) {
-            throw new IllegalArgumentException("expected one operand, a master's join address as HOST:PORT");
+            throw new IllegalArgumentException(
+                    "this server has not joined yet, so expected one operand, a master's join address as HOST:PORT");
         }
         this.options = options;
         this.changes = changes;
@@ -72,7 +91,7 @@ final class AgentJoin {
                 "--member",
                 Files.readAllLines(Path.of("/proc/sys/kernel/hostname")).get(0).split("\\.", 2)[0]);
         this.site = options.name("--site", "default");
-        this.portOffset = options.number("--port-offset", 50_000);
+        this.portOffset = options.number("--port-offset", MAX_PORT_OFFSET);
     }
 
     void run() throws IOException, JoinException {
@@ -89,34 +108,49 @@ final class AgentJoin {
                     options.name("--account-prefix", "ha"),
                     unitPath(setup.dataDirectory()),
                     setup.configTarget());
-            JoinClient client = JoinClient.connect(master, token);
+            JoinClient client =
+                    JoinClient.connect(master, token, Objects.requireNonNullElse(options.text("--group"), ""));
             AgentLayout layout = new AgentLayout(client.group());
             rejectConflicts(layout, server);
             changes.note("Found " + setup.description() + " on port " + server.port() + ": " + server.unit() + ", user "
                     + server.user() + ", data in " + setup.dataDirectory() + ".");
-            boolean joinedBefore = Files.exists(layout.settings());
-            boolean accepted = true;
-            if (joinedBefore) {
-                rejoin(client, layout, server);
-            } else {
-                accepted = !install(client, layout, process, setup, server)
-                        .groupSecret()
-                        .isEmpty();
-            }
-            changes.write(
-                    AgentLayout.UNITS.resolve(layout.beforeStopUnit()),
-                    HEADER + beforeStopUnit(layout, server.unit(), server.user()));
-            changes.execute("systemctl", "daemon-reload");
-            changes.execute("systemctl", "enable", "--now", layout.unit(), layout.beforeStopUnit());
-            conclude(layout.group(), host(client), client.isGroupAdopted(), accepted, joinedBefore);
+            install(client, layout, process, setup, server);
         }
+    }
+
+    /** Writes the units that do not depend on the server's state, and starts the agent unless it runs. */
+    static void installUnits(AgentLayout layout, JoinedServer server, HostChanges changes)
+            throws IOException, JoinException {
+        int before = changes.count();
+        RootHelper.install(layout, server.user(), changes);
+        changes.write(
+                AgentLayout.UNITS.resolve(layout.beforeStopUnit()),
+                HEADER + beforeStopUnit(layout, server.unit(), server.user()));
+        if (changes.count() > before
+                || HostChanges.unitProperty(layout.unit(), "NeedDaemonReload").equals("yes")) {
+            changes.execute("systemctl", "daemon-reload");
+        }
+        if (!isEnabled(layout.unit())
+                || !isEnabled(layout.beforeStopUnit())
+                || !isActive(layout.unit())
+                || (isActive(server.unit()) && !isActive(layout.beforeStopUnit()))) {
+            changes.execute("systemctl", "enable", "--now", layout.unit(), layout.beforeStopUnit());
+        }
+    }
+
+    private static boolean isEnabled(String unit) throws IOException, JoinException {
+        return HostChanges.unitProperty(unit, "UnitFileState").equals("enabled");
+    }
+
+    static boolean isActive(String unit) throws IOException, JoinException {
+        return HostChanges.unitProperty(unit, "ActiveState").equals("active");
     }
 
     private String host(JoinClient client) {
         return Objects.requireNonNullElse(options.text("--address"), client.localAddress());
     }
 
-    private void conclude(String group, String host, boolean adopted, boolean accepted, boolean joinedBefore)
+    private void conclude(String group, @Nullable String metrics, boolean adopted, boolean accepted)
             throws JoinException {
         String acceptance = "The agent runs, and is ignored until an admin runs on a master: hactl member accept "
                 + group + " " + member + " --reason ...";
@@ -130,17 +164,15 @@ final class AgentJoin {
                                     + group
                             : acceptance + " Then run: hactl adopt " + group);
         } else {
-            if (!joinedBefore) {
-                changes.note("The group " + group
-                        + " is adopted. An empty server gets its settings, with a restart if necessary, and a copy of its data."
-                        + " A server with data is not erased.");
-            }
+            changes.note("The group " + group
+                    + " is adopted. An empty server gets its settings, with a restart if necessary, and a copy of its data."
+                    + " A server with data is not erased.");
             if (!accepted) {
                 changes.note(acceptance);
             }
-            if (!joinedBefore && !options.has("--no-wait")) {
+            if (metrics != null && !options.has("--no-wait")) {
                 changes.note("You can interrupt this command; the agent continues.");
-                JoinWatcher.watch(group, new HostPort(host, METRICS_PORT + portOffset), changes::note);
+                JoinWatcher.watch(group, HostPort.parse(metrics), changes::note);
             } else {
                 changes.note("'hactl check " + group + "' shows the progress.");
             }
@@ -177,50 +209,21 @@ final class AgentJoin {
         }
     }
 
-    /** Replaces the certificate, which may have expired. The settings are kept, because the operator may have edited them. */
-    private void rejoin(JoinClient client, AgentLayout layout, JoinedServer server) throws IOException, JoinException {
-        Map<?, ?> settings = (Map<?, ?>)
-                new Load(LoadSettings.builder().build()).loadFromString(Files.readString(layout.settings()));
-        String host = HostPort.parse(String.valueOf(settings.get("address"))).host();
-        Map<String, String> current = Map.of(
-                "--member",
-                String.valueOf(settings.get("member")),
-                "--site",
-                String.valueOf(settings.get("site")),
-                "--address",
-                host);
-        for (Map.Entry<String, String> option : current.entrySet()) {
-            if (options.has(option.getKey()) && !option.getValue().equals(options.text(option.getKey()))) {
-                throw new JoinException("This server has joined with " + option.getKey() + " " + option.getValue()
-                        + ". Run 'ha-agent leave' first.");
-            }
-        }
-        Path ca = new TlsDirectory(layout.tlsDirectory()).ca();
-        if (Files.exists(ca)
-                && !client.hasCa(HostChanges.runAs(server.user(), "head", "--bytes=1M", "--", ca.toString()))) {
-            throw new JoinException("This server has joined another arbiter cluster. Run 'ha-agent leave' first.");
-        }
-        enroll(client, layout, server, String.valueOf(settings.get("member")), host);
-        changes.note("  kept: " + layout.settings() + " and the accounts, from an earlier join");
-    }
-
-    private AgentEnrollment install(
+    private void install(
             JoinClient client, AgentLayout layout, ListeningProcess process, ServerSetup setup, JoinedServer server)
             throws IOException, JoinException {
         String host = host(client);
-        InetAddress address = InetAddress.getByName(host);
-        if (!process.listensOn(address, server.port())) {
-            throw new JoinException("The server does not listen on " + new HostPort(host, server.port()) + ", only on "
-                    + process.addresses()
-                    + ". The other members must reach it: use --address, or change the server's bind address.");
-        }
-        for (int port : List.of(AGENT_PORT, BACKUP_PORT, METRICS_PORT, HEALTH_PORT)) {
-            requireFree(address, port + portOffset);
-        }
-
+        requireListener(process, new HostPort(host, server.port()));
+        AgentEnrollment placeholder = new AgentEnrollment(
+                layout.group(), List.of(master), "{}", "{directory: " + layout.tlsDirectory() + "}", "", 0);
+        SettingsOverrides planned =
+                SettingsOverrides.of(settings(layout, setup, host, placeholder, server.replicationUser()));
+        requireValid(planned, planned.withAssignments(options.assignments()), false);
         String dropIn = dropIn(layout, process, setup);
 
-        AgentEnrollment enrollment = enroll(client, layout, server, member, host);
+        AgentEnrollment enrollment =
+                options.has("--dry-run") ? placeholder : enroll(client, layout, server, member, host);
+        changes.report(describeEnrollment(layout, member, host));
         Credentials agent = new Credentials(server.agentUser(), newPassword());
         setup.install(agent, changes);
         // Only now, so that a leave never drops accounts that were rejected as another's.
@@ -230,55 +233,101 @@ final class AgentJoin {
                 "let the agent create the replication account " + server.replicationUser() + "_*",
                 () -> ReplicationAccount.managed(server.replicationUser(), new TlsDirectory(layout.tlsDirectory()))
                         .store(enrollment.secretGeneration(), enrollment.groupSecret()));
-        RootHelper.install(layout, server.user(), changes);
         changes.write(layout.dropIn(), dropIn);
+        String text = settings(layout, setup, host, enrollment, server.replicationUser());
+        SettingsOverrides settings = SettingsOverrides.of(text).withAssignments(options.assignments());
+        writeOverrides(layout, settings, changes);
         // Last, because this file marks the join as complete.
         changes.writeForGroup(
                 layout.settings(),
-                settings(layout, setup, host, enrollment, server.replicationUser()),
+                settingsHeader(layout)
+                        + (settings.replaced().isEmpty()
+                                ? text
+                                : settings.settings().toYaml()),
                 process.group());
-        return enrollment;
+        installUnits(layout, server, changes);
+        conclude(
+                layout.group(),
+                settings.get("metrics"),
+                client.isGroupAdopted(),
+                !enrollment.groupSecret().isEmpty());
     }
 
-    private static void requireFree(InetAddress address, int port) throws JoinException {
-        try {
-            new ServerSocket(port, 1, address).close();
-        } catch (IOException e) {
-            throw new JoinException(
-                    "The agent cannot listen on " + new HostPort(address.getHostAddress(), port) + ": "
-                            + ErrorText.of(e)
-                            + ". Check --address, or join all members of the group with a --port-offset such as 10.",
-                    e);
+    static void requireListener(ListeningProcess process, HostPort address) throws IOException, JoinException {
+        if (!process.listensOn(InetAddress.getByName(address.host()), address.port())) {
+            throw new JoinException("The server does not listen on " + address + ", only on " + process.addresses()
+                    + ". The other members must reach it: use --address, or change the server's bind address.");
         }
     }
 
-    private AgentEnrollment enroll(JoinClient client, AgentLayout layout, JoinedServer server, String name, String host)
+    /**
+     * Throws unless an agent could start with the changed settings. Errors that the earlier ones have too do not count, because root may lack
+     * the unit's variables, and the files of a first join do not exist yet.
+     *
+     * @param installed whether the earlier settings belong to an agent, which may hold their ports
+     */
+    static void requireValid(SettingsOverrides earlier, SettingsOverrides changed, boolean installed)
+            throws JoinException {
+        if (!changed.settings().equals(earlier.settings())) {
+            List<String> errors =
+                    new ArrayList<>(AgentSettings.errors(changed.settings().toYaml()));
+            errors.removeAll(AgentSettings.errors(earlier.settings().toYaml()));
+            if (!errors.isEmpty()) {
+                throw new SettingsException(errors, null);
+            }
+        }
+        List<HostPort> held = installed ? earlier.listeners() : List.of();
+        for (HostPort listener : changed.listeners()) {
+            try {
+                boolean own = held.stream().anyMatch(each -> each.port() == listener.port());
+                new ServerSocket(own ? 0 : listener.port(), 1, InetAddress.getByName(listener.host())).close();
+            } catch (IOException e) {
+                throw new JoinException(
+                        "The agent cannot listen on " + listener + ": " + ErrorText.of(e)
+                                + ". Check --address, or join all members of the group with a --port-offset such as 10.",
+                        e);
+            }
+        }
+    }
+
+    /** Writes what the settings need besides their own file. */
+    static void writeOverrides(AgentLayout layout, SettingsOverrides settings, HostChanges changes)
             throws IOException, JoinException {
-        AgentEnrollment enrollment;
-        if (options.has("--dry-run")) {
-            enrollment = new AgentEnrollment(layout.group(), List.of(), "", "", "", 0);
+        if (settings.replaced().isEmpty()) {
+            changes.delete(layout.replacedSettings());
         } else {
-            HostChanges.run(
-                    "install",
-                    "-d",
-                    "-m",
-                    "750",
-                    "-o",
-                    server.user(),
-                    layout.stateDirectory().toString());
-            // As that user, who could have placed a link there.
-            HostChanges.runAs(
-                    server.user(),
-                    "mkdir",
-                    "-p",
-                    "-m",
-                    "700",
-                    layout.tlsDirectory().toString());
-            enrollment = client.enrollAgent(name, List.of(host), layout.tlsDirectory());
+            changes.write(layout.replacedSettings(), HEADER + yaml(new TreeMap<>(settings.replaced())), "root");
         }
-        changes.report("obtain a certificate for " + layout.group() + "/" + name + " at " + host + "; the key stays in "
-                + layout.tlsDirectory());
-        return enrollment;
+        if (settings.get("virtual-ips") == null) {
+            changes.delete(layout.virtualIpDropIn());
+        } else {
+            changes.write(layout.virtualIpDropIn(), HEADER + VIRTUAL_IP_DROP_IN);
+        }
+    }
+
+    static String settingsHeader(AgentLayout layout) {
+        return HEADER + "# After a change, run: systemctl reload " + layout.unit() + "\n";
+    }
+
+    static AgentEnrollment enroll(JoinClient client, AgentLayout layout, JoinedServer server, String name, String host)
+            throws IOException, JoinException {
+        HostChanges.run(
+                "install",
+                "-d",
+                "-m",
+                "750",
+                "-o",
+                server.user(),
+                layout.stateDirectory().toString());
+        // As that user, who could have placed a link there.
+        HostChanges.runAs(
+                server.user(), "mkdir", "-p", "-m", "700", layout.tlsDirectory().toString());
+        return client.enrollAgent(name, List.of(host), layout.tlsDirectory());
+    }
+
+    static String describeEnrollment(AgentLayout layout, String name, String host) {
+        return "obtain a certificate for " + layout.group() + "/" + name + " at " + host + "; the key stays in "
+                + layout.tlsDirectory();
     }
 
     /** It never leaves this host. The prefix satisfies policies that require two characters of each class. */
@@ -375,8 +424,7 @@ final class AgentJoin {
         root.put("state-directory", layout.stateDirectory().toString());
         root.put("engine", setup.engine());
         root.put("server", server);
-        return HEADER + "# After a change, run: systemctl reload " + layout.unit() + "\n" + yaml(root) + "timing: "
-                + enrollment.timingSection() + "\ntls: " + enrollment.tlsSection() + "\n";
+        return yaml(root) + "timing: " + enrollment.timingSection() + "\ntls: " + enrollment.tlsSection() + "\n";
     }
 
     private static String yaml(Credentials credentials) {

@@ -47,6 +47,16 @@ record AgentLayout(String group) {
         return directory().resolve("server.yaml");
     }
 
+    /** See {@link SettingsOverrides#replaced}. */
+    Path replacedSettings() {
+        return directory().resolve("replaced-settings.yaml");
+    }
+
+    /** Holds {@code reload} or {@code restart} while the agent has yet to apply a join's changes. */
+    Path pendingAction() {
+        return directory().resolve("pending-action");
+    }
+
     Path agentCredentials() {
         return directory().resolve("agent-credentials.yaml");
     }
@@ -65,6 +75,10 @@ record AgentLayout(String group) {
 
     Path dropIn() {
         return UNITS.resolve(unit() + ".d/10-join.conf");
+    }
+
+    Path virtualIpDropIn() {
+        return dropIn().resolveSibling("20-virtual-ip.conf");
     }
 
     String beforeStopUnit() {

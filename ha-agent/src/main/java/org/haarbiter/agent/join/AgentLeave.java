@@ -52,6 +52,7 @@ final class AgentLeave {
                 beforeStopUnit,
                 socketUnit,
                 layout.helperServiceFile(),
+                layout.virtualIpDropIn(),
                 layout.dropIn(),
                 layout.stateDirectory().resolve("epoch"),
                 layout.directory())) {

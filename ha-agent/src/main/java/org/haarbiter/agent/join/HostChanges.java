@@ -23,6 +23,7 @@ final class HostChanges {
 
     private final boolean dryRun;
     private final PrintStream out;
+    private int count;
 
     HostChanges(boolean dryRun, PrintStream out) {
         this.dryRun = dryRun;
@@ -41,7 +42,13 @@ final class HostChanges {
         report(description);
     }
 
+    /** How many changes have been printed. */
+    int count() {
+        return count;
+    }
+
     void report(String description) {
+        count++;
         out.println((dryRun ? "  would " : "  done: ") + description);
     }
 
@@ -95,8 +102,8 @@ final class HostChanges {
         replace(file, text, owner, null);
     }
 
-    private static void replace(Path file, String text, @Nullable String owner, @Nullable String group)
-            throws IOException {
+    /** As {@link #replace(Path, String, String)}; with a group, the file is root's, and only that group can read it. */
+    static void replace(Path file, String text, @Nullable String owner, @Nullable String group) throws IOException {
         Path directory = Files.createDirectories(Objects.requireNonNull(file.getParent()));
         Path temp = Files.createTempFile(directory, ".ha-arbiter", ".new");
         try {

@@ -11,14 +11,15 @@ import org.haarbiter.common.model.NameSyntax;
 import org.haarbiter.common.settings.Credentials;
 import org.jspecify.annotations.Nullable;
 
-/** A parsed command line: operands, and options by their names, such as {@code --site}. */
-record HostOptions(List<String> operands, Map<String, String> values) {
-    private static final Set<String> FLAGS = Set.of("--dry-run", "--force", "--no-wait");
+/** A parsed command line: operands, and options by their names, such as {@code --site}. Only {@code --set} may be repeated. */
+record HostOptions(List<String> operands, Map<String, String> values, List<String> assignments) {
+    private static final Set<String> FLAGS = Set.of("--dry-run", "--force", "--no-wait", "--prune");
 
     /** Throws IllegalArgumentException for an unknown, repeated or incomplete option. */
     static HostOptions parse(List<String> arguments, List<String> known) {
         List<String> operands = new ArrayList<>();
         Map<String, String> values = new TreeMap<>();
+        List<String> assignments = new ArrayList<>();
         for (Iterator<String> remaining = arguments.iterator(); remaining.hasNext(); ) {
             String argument = remaining.next();
             if (!argument.startsWith("-")) {
@@ -36,11 +37,13 @@ record HostOptions(List<String> operands, Map<String, String> values) {
             if (flag != value.isEmpty() || value.startsWith("--")) {
                 throw new IllegalArgumentException(name + (flag ? " takes no value" : " requires a value"));
             }
-            if (values.put(name, value) != null) {
+            if (name.equals("--set")) {
+                assignments.add(value);
+            } else if (values.put(name, value) != null) {
                 throw new IllegalArgumentException(name + " is given more than once");
             }
         }
-        return new HostOptions(operands, values);
+        return new HostOptions(operands, values, assignments);
     }
 
     boolean has(String name) {

@@ -17,6 +17,7 @@ import org.snakeyaml.engine.v2.exceptions.YamlEngineException;
 public final class HostSetupMain {
     private static final String USAGE = """
             Usage: ha-agent join HOST:PORT --token TOKEN [OPTIONS]
+                   ha-agent join [OPTIONS]
                    ha-agent leave [GROUP] [OPTIONS]
             join finds the MySQL, MariaDB or Redis server on this host, obtains a certificate from the master at HOST:PORT,
             creates the agent's accounts, starts the agent, and adds a unit that switches over before the server stops. In an
@@ -24,9 +25,13 @@ public final class HostSetupMain {
             data; no other server is restarted. leave reverses join for a group that is observed or released. Both need
             root, and can be repeated after a failure.
 
+            On a host that has joined, join applies the given options and keeps all other settings. It then needs a token
+            only for a new --address, or if the certificate has expired.
+
             Options of join:
               --token TOKEN          From 'ha-master init' or 'hactl token create GROUP'. Default: $HA_JOIN_TOKEN.
               --token-file FILE      Read the token from a file, so that other users cannot see it.
+              --group GROUP          The group. Required with a fleet token.
               --site NAME            The data centre. Default: default.
               --member NAME          This server's name in its group. Default: the short host name.
               --address HOST         Where clients and replicas reach this host. Default: its IP address towards the master.
@@ -35,6 +40,9 @@ public final class HostSetupMain {
               --server-config FILE   The server's configuration file. Default: the one that it reads last.
               --account-prefix NAME  Name the accounts NAME_agent and NAME_repl; the same in the whole group. Default: ha.
               --port-offset N        Add N to the agent's ports 7401, 7404, 9101 and 9201; the same in the whole group.
+              --set KEY=VALUE        Any other setting of the agent, such as electable=false or 'virtual-ips=[10.0.1.100]'.
+                                     KEY= removes it. May be repeated.
+              --prune                Undo each earlier --set that this command omits.
               --no-wait              In an adopted group, do not wait until the server is a replica.
 
             Options of leave:
@@ -88,7 +96,12 @@ public final class HostSetupMain {
         }
         HostChanges changes = new HostChanges(options.has("--dry-run"), System.out);
         if (join) {
-            new AgentJoin(options, changes).run();
+            AgentLayout joined = AgentUpdate.findJoined(options);
+            if (joined == null) {
+                new AgentJoin(options, changes).run();
+            } else {
+                new AgentUpdate(joined, options, changes).run();
+            }
         } else {
             AgentLeave.run(options, changes);
         }

@@ -2,10 +2,17 @@ package org.haarbiter.agent.join;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 
 class AgentJoinTest {
+    @Test
+    void virtualIpDropInIsTheSample() throws Exception {
+        assertThat(Files.readString(Path.of("../conf/ha-agent-virtual-ip.conf")).replaceAll("(?m)^#.*\n", ""))
+                .isEqualTo(AgentJoin.VIRTUAL_IP_DROP_IN);
+    }
+
     @Test
     void documentationShowsTheUnitThatJoinWrites() {
         assertThat(Path.of("../docs/how-to/patch-hosts.md"))

@@ -3,8 +3,6 @@ package org.haarbiter.cli.command;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.SortedMap;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import org.haarbiter.cli.CliException;
 import org.haarbiter.cli.ExitCode;
 import org.haarbiter.cli.client.AdminClient;
@@ -123,7 +121,6 @@ final class ConfigCommand extends ParentCommand {
             description =
                     "Changes shared settings on all masters, without a restart. Validates them first, and shows the difference.")
     static final class Set extends Change {
-        private static final Pattern ASSIGNMENT = Pattern.compile("(?s)((?:\"[^\"]*+\"|[^=\"]++)++)=(.*)");
 
         @Parameters(
                 arity = "1..*",
@@ -137,12 +134,7 @@ final class ConfigCommand extends ParentCommand {
         SettingsDocument desired(SettingsDocument current) {
             SettingsDocument desired = current;
             for (String assignment : assignments) {
-                Matcher parts = ASSIGNMENT.matcher(assignment);
-                if (!parts.matches()) {
-                    throw new SettingsException(
-                            "'" + assignment + "' (must be KEY=VALUE, or KEY= to remove the key)", null);
-                }
-                desired = desired.with(parts.group(1), parts.group(2));
+                desired = desired.with(assignment);
             }
             return desired;
         }

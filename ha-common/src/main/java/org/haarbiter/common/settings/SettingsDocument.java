@@ -37,6 +37,7 @@ public record SettingsDocument(SortedMap<String, String> values) {
     private static final int MAX_DEPTH = 8;
 
     private static final Pattern NAME = Pattern.compile("\"([^\"\\p{Cc}]+)\"|([^.=\"\\p{Cc}]+)");
+    private static final Pattern ASSIGNMENT = Pattern.compile("(?s)((?:\"[^\"]*+\"|[^=\"]++)++)=(.*)");
     private static final Pattern PLAIN = Pattern.compile("(?!null$)[A-Za-z0-9_/][A-Za-z0-9_./@+=-]*");
 
     public SettingsDocument {
@@ -66,6 +67,15 @@ public record SettingsDocument(SortedMap<String, String> values) {
             flatten(path, parse(value), UnaryOperator.identity(), names.size(), changed);
         }
         return new SettingsDocument(changed);
+    }
+
+    /** These settings after an assignment from a command line: {@code KEY=VALUE}, or {@code KEY=} to remove the key. */
+    public SettingsDocument with(String assignment) {
+        Matcher parts = ASSIGNMENT.matcher(assignment);
+        if (!parts.matches()) {
+            throw new SettingsException("'" + assignment + "' (must be KEY=VALUE, or KEY= to remove the key)", null);
+        }
+        return with(parts.group(1), parts.group(2));
     }
 
     /** The keys whose values differ, with the value in {@code other}, which is empty if that lacks the key. */

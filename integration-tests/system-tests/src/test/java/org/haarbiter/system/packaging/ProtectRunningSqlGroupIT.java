@@ -135,7 +135,7 @@ class ProtectRunningSqlGroupIT {
             run(1, "test ! -e /var/lib/ha-arbiter/agent-orders");
 
             hosts.next("ha-agent join", "");
-            assertThat(run(2, JOIN + token)).contains("from an earlier join");
+            assertThat(run(2, JOIN + token)).startsWith("Unchanged");
             for (int n : TutorialHosts.ALL) {
                 assertThat(run(n, "cat /var/lib/mysql/orders-bin.0* | grep -ac ha_agent || true"))
                         .as("binary log entries")
