@@ -12,6 +12,7 @@
     <package.command>hactl</package.command>
     <package.tool>make-certs.sh</package.tool>
     <package.command-directory>bin</package.command-directory>
+    <package.samples>ansible/**/*.yml</package.samples>
     <package.more-samples>endpoints/*.yaml</package.more-samples>
   </properties>
 
