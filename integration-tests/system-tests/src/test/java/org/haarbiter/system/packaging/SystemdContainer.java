@@ -100,6 +100,17 @@ final class SystemdContainer implements AutoCloseable {
         assertThat(container.waitFor(2 * TIMEOUT.toSeconds(), TimeUnit.SECONDS))
                 .as("the shutdown has ended")
                 .isTrue();
+        powerOn();
+    }
+
+    /** Kills every process at once. The files stay, including what a real host would lose from its page cache. */
+    void powerOff() throws InterruptedException {
+        ProcessHandle.of(initPid).ifPresent(ProcessHandle::destroyForcibly);
+        container.waitFor();
+    }
+
+    /** Boots a system that has ended, with the same files and a new network namespace. */
+    void powerOn() throws IOException, InterruptedException {
         deleteControlGroups();
         createControlGroups();
         container = start();

@@ -3,22 +3,14 @@ package org.haarbiter.system.packaging;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
-import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.time.Instant;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.Callable;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
-import java.util.concurrent.Future;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.haarbiter.system.MysqlVersions;
-import org.haarbiter.testkit.Checkout;
 import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.cluster.CommandOutput;
 
@@ -29,36 +21,24 @@ import org.haarbiter.testkit.cluster.CommandOutput;
 final class TutorialHosts implements AutoCloseable {
     static final List<Integer> ALL = List.of(1, 2, 3);
 
-    private static final Pattern BLOCK = Pattern.compile("```sh\n(.*?)\n```", Pattern.DOTALL);
     private static final Pattern TOKEN = Pattern.compile("ha-agent join \\S+ --token (\\S+)");
 
-    /** Something to do on the host with this number. */
-    interface HostTask {
-        void run(int host) throws Exception;
-    }
-
-    private final Path workDir;
-    private final List<SystemdContainer> hosts = new ArrayList<>();
-    private final List<String> blocks;
-    private final String[] options;
+    private final DebianHosts hosts;
+    private final List<DebianHosts.Step> steps;
     private int executed;
     private String token = "";
 
     /** Boots the hosts, with the packages in {@code /srv}. The options are for systemd-nspawn. */
     TutorialHosts(Path workDir, String tutorial, String... options) throws Exception {
-        this.workDir = workDir;
-        this.options = options.clone();
-        this.blocks = BLOCK.matcher(Files.readString(Checkout.root().resolve("docs/tutorials/" + tutorial)))
-                .results()
-                .map(block -> block.group(1))
-                .toList();
+        this.steps = DebianHosts.Step.of("tutorials/" + tutorial);
+        this.hosts = new DebianHosts(
+                workDir,
+                Map.of("db-1", address(1), "db-2", address(2), "db-3", address(3), "db-4", address(4)),
+                "db-3",
+                options);
         try {
-            for (int n : ALL) {
+            for (int n : List.of(3, 1, 2)) {
                 boot(n);
-            }
-            host(3).runChecked("ip link add eth0 type bridge");
-            for (int n : ALL) {
-                connect(n);
             }
         } catch (Exception | AssertionError e) {
             close();
@@ -72,49 +52,23 @@ final class TutorialHosts implements AutoCloseable {
     }
 
     private void boot(int n) throws Exception {
-        hosts.add(new SystemdContainer(workDir.resolve("db-" + n), options));
-        for (Path deb : PackageRoot.arbiterDebs()) {
-            Files.copy(deb, host(n).resolve("srv").resolve(deb.getFileName()));
-        }
-        host(n).skipMasterClassArchive();
-        // These only slow down the installation of local packages.
-        host(n).runChecked("rm -rf /var/lib/apt/lists/* /etc/apt/apt.conf.d/* /var/lib/man-db/auto-update");
-        // The name must survive a reboot, because MySQL names its relay logs after it.
-        host(n).runChecked("echo db-" + n
-                + " >/etc/hostname; hostname -F /etc/hostname; for n in 1 2 3 4; do echo 10.0.1.2$n db-$n; done >>/etc/hosts;"
-                + " echo 127.0.0.1 localhost >>/etc/hosts");
-    }
-
-    /** The bridge is on db-3, where the link to db-N is named dbN. */
-    private void connect(int n) throws Exception {
-        if (n != 3) {
-            host(3).connect("db" + n, host(n), "eth0");
-            host(3).runChecked("ip link set db" + n + " master eth0 up");
-        }
-        host(n).runChecked("ip address add " + address(n)
-                + "/24 dev eth0 && ip link set eth0 up && ip route add default dev eth0");
+        hosts.boot("db-" + n);
+        hosts.copyPackages("db-" + n, "");
     }
 
     /** Boots {@code db-4}, which is not part of {@link #ALL}. */
     void addFourthHost() throws Exception {
         boot(4);
-        connect(4);
     }
 
-    /** Runs a step of {@code running-sql-group.sh} on a host. */
+    /** See {@link DebianHosts#runSqlFixture}. */
     void runSqlFixture(int n, String arguments) throws IOException, InterruptedException {
-        try (InputStream fixture = getClass().getResourceAsStream("/systemd/running-sql-group.sh")) {
-            Files.write(host(n).resolve("srv/running-sql-group.sh"), fixture.readAllBytes());
-        }
-        host(n).runChecked("bash /srv/running-sql-group.sh " + arguments);
+        hosts.runSqlFixture("db-" + n, arguments);
     }
 
-    /** Creates the data on db-1, and starts replication from it. The SQL servers must be running. */
+    /** See {@link DebianHosts#replicateSql}. */
     void replicateSql() throws IOException, InterruptedException {
-        for (int n : ALL) {
-            runSqlFixture(n, (n == 1 ? "populate " : "replicate ") + n);
-            await(n, "mariadb -e 'SHOW CREATE EVENT shop.purge_orders'");
-        }
+        hosts.replicateSql();
     }
 
     /** Installs the agent, and on db-3 the other packages. Omits the agent's CDS archive, which takes longer to create than it saves. */
@@ -126,10 +80,7 @@ final class TutorialHosts implements AutoCloseable {
 
     /** Reboots a host other than db-3, which has the bridge. */
     void reboot(int n) throws Exception {
-        host(n).reboot();
-        // The kernel removes the link of the old network namespace in the background.
-        host(3).run("ip link delete db" + n);
-        connect(n);
+        hosts.reboot("db-" + n);
     }
 
     static String address(int host) {
@@ -137,7 +88,7 @@ final class TutorialHosts implements AutoCloseable {
     }
 
     SystemdContainer host(int number) {
-        return hosts.get(number - 1);
+        return hosts.host("db-" + number);
     }
 
     /** The token that {@code ha-master init} has printed. */
@@ -146,20 +97,8 @@ final class TutorialHosts implements AutoCloseable {
     }
 
     /** Runs the task on all hosts concurrently. */
-    void onAll(HostTask task) throws Exception {
-        ExecutorService executor = Executors.newFixedThreadPool(ALL.size());
-        try {
-            for (Future<Integer> result : executor.invokeAll(ALL.stream()
-                    .<Callable<Integer>>map(n -> () -> {
-                        task.run(n);
-                        return n;
-                    })
-                    .toList())) {
-                result.get();
-            }
-        } finally {
-            executor.shutdown();
-        }
+    void onAll(DebianHosts.Task<Integer> task) throws Exception {
+        DebianHosts.onAll(ALL, task);
     }
 
     /**
@@ -171,23 +110,13 @@ final class TutorialHosts implements AutoCloseable {
      * @param otherExitCodes accepted besides 0
      */
     String next(String prefix, String typed, Integer... otherExitCodes) throws Exception {
-        List<String> lines = blocks.get(executed++).lines().toList();
-        assertThat(lines).hasSize(2);
-        String command = lines.get(1);
-        assertThat(command)
-                .as("one command that writes no file")
-                .startsWith(prefix)
-                .doesNotContainPattern("[;&|<>`$]");
+        DebianHosts.Step step = steps.get(executed++);
+        String command = step.command();
+        assertThat(command).startsWith(prefix);
         StringBuilder output = new StringBuilder();
         for (int n : ALL) {
-            if (lines.get(0).contains("db-" + n)) {
-                ProcessBuilder terminal = host(n).command(
-                                "cd /srv; echo \"$TYPED\" | script -qec \"timeout --foreground 400 $COMMAND\" /dev/null");
-                terminal.environment()
-                        .putAll(Map.of("TYPED", typed, "COMMAND", command.replace("TOKEN", token), "TERM", "dumb"));
-                System.out.println(Instant.now() + " db-" + n + "# " + command);
-                CommandOutput result = CommandOutput.run(terminal);
-                System.out.println(result.combined());
+            if (step.comment().contains("db-" + n)) {
+                CommandOutput result = hosts.runInTerminal("db-" + n, command.replace("TOKEN", token), typed);
                 if (!List.of(otherExitCodes).contains(result.exitCode())) {
                     assertThat(result.exitCode()).as(command).isZero();
                 }
@@ -203,40 +132,23 @@ final class TutorialHosts implements AutoCloseable {
 
     /** Omits the tutorial's next command, which must begin with the prefix. */
     void skip(String prefix) {
-        assertThat(blocks.get(executed++).lines().toList().get(1)).startsWith(prefix);
+        assertThat(steps.get(executed++).command()).startsWith(prefix);
     }
 
     /** Checks that every command of the tutorial was run, and that it has at most six distinct ones. */
     void assertCompleted() {
-        assertThat(blocks).hasSize(executed);
-        assertThat(blocks.stream().map(block -> block.lines().toList().get(1)).distinct())
-                .hasSizeLessThanOrEqualTo(6);
+        assertThat(steps).hasSize(executed);
+        assertThat(steps.stream().map(DebianHosts.Step::command).distinct()).hasSizeLessThanOrEqualTo(6);
     }
 
     /** Waits until a script succeeds on a host. */
     void await(int host, String script) {
-        Polling.await("db-" + host + ": " + script, Duration.ofMinutes(2))
-                .pollInterval(Duration.ofMillis(500))
-                .until(() -> host(host).run(script), result -> result.exitCode() == 0);
+        hosts.await("db-" + host, script);
     }
 
     /** Starts a class of the tests in the hosts' network, with the number of hosts as its argument. The caller stops it. */
     Process startClient(Class<?> main, Path output, Path errors) throws IOException {
-        return host(3).inNetwork(
-                        "setsid",
-                        System.getProperty("java.home") + "/bin/java",
-                        // This network has no DNS server, so a lookup would take seconds.
-                        "-Djdk.net.hosts.file=" + host(3).resolve("etc/hosts"),
-                        "-Xmx64m",
-                        "-XX:+UseSerialGC",
-                        "-XX:TieredStopAtLevel=1",
-                        "-cp",
-                        System.getProperty("java.class.path"),
-                        main.getName(),
-                        Integer.toString(hosts.size()))
-                .redirectOutput(output.toFile())
-                .redirectError(errors.toFile())
-                .start();
+        return hosts.startClient(main, Integer.toString(hosts.size()), output, errors);
     }
 
     /** Waits until a client has printed 50 more writes, and returns the fields of all its lines. */
@@ -256,19 +168,8 @@ final class TutorialHosts implements AutoCloseable {
                 .toList();
     }
 
-    /** Saves each host's journal in the work directory, and discards the hosts. */
     @Override
     public void close() throws IOException {
-        try {
-            for (int n = 1; n <= hosts.size(); n++) {
-                host(n).command("journalctl --no-pager --output=short-precise")
-                        .redirectOutput(workDir.resolve("db-" + n + ".log").toFile())
-                        .start()
-                        .onExit()
-                        .join();
-            }
-        } finally {
-            hosts.forEach(SystemdContainer::close);
-        }
+        hosts.close();
     }
 }
