@@ -2,7 +2,7 @@
 # Installs the servers for the demo, the benchmarks and the integration tests: MySQL, MariaDB, Redis, Elasticsearch, RocketMQ, BIND, Knot DNS,
 # PowerDNS, HAProxy, nginx, Prometheus, Alertmanager, non-Java clients and a few tools for the testkit. Idempotent: installed servers need no network.
 #
-#   scripts/install-servers.sh [mysql] [mysql-8] [mariadb] [mariadb-newest] [postgresql] [redis] [redis-newest] [elasticsearch] [rocketmq] [middleware] [dba-tools] [bind] [knot] [powerdns] [haproxy] [nginx] [keepalived] [consul] [prometheus] [browser] [systemd] [clients] [node] [rumur] [containers] [faketime] [dnsperf] [mha]   (default: all but the last four)
+#   scripts/install-servers.sh [mysql] [mysql-8] [mariadb] [mariadb-newest] [postgresql] [redis] [redis-newest] [elasticsearch] [rocketmq] [middleware] [dba-tools] [bind] [knot] [powerdns] [haproxy] [nginx] [keepalived] [consul] [prometheus] [browser] [systemd] [ansible] [clients] [node] [rumur] [containers] [faketime] [dnsperf] [mha]   (default: all but the last four)
 #
 # Existing servers are used: a server named by HA_MYSQLD, HA_MARIADBD, HA_REDIS_SERVER, HA_NAMED, HA_KNOTD, HA_PDNS_SERVER or HA_HAPROXY, or found
 # on PATH, when it is new enough (MySQL 8.0.27, MariaDB 10.11, Redis 7.0, Knot 3.0, PowerDNS 4.3, HAProxy 2.4), and the Elasticsearch 8.0 or newer in the directory HA_ELASTICSEARCH.
@@ -467,6 +467,12 @@ install_systemd() {
   on_path dpkg-repack >/dev/null || apt_install dpkg-repack
 }
 
+# For the role in conf/ansible. Its module apt needs python3-apt on the hosts, which share this machine's files.
+install_ansible() {
+  on_path ansible-playbook >/dev/null || apt_install ansible-core
+  /usr/bin/python3 -c 'import apt' 2>/dev/null || apt_install python3-apt
+}
+
 # For ioredis and the documentation site.
 install_node() {
   on_path node >/dev/null || apt_install nodejs
@@ -585,11 +591,11 @@ fi
 trap restore_services EXIT
 
 [ "$(uname -s)" = Linux ] || fail "this is $(uname -s); the servers require Linux."
-[ $# -gt 0 ] || set -- mysql mysql-8 mariadb mariadb-newest postgresql redis redis-newest elasticsearch rocketmq middleware dba-tools bind knot powerdns haproxy nginx keepalived consul prometheus browser systemd clients node rumur
+[ $# -gt 0 ] || set -- mysql mysql-8 mariadb mariadb-newest postgresql redis redis-newest elasticsearch rocketmq middleware dba-tools bind knot powerdns haproxy nginx keepalived consul prometheus browser systemd ansible clients node rumur
 for what in "$@"; do
   case $what in
-    mysql | mysql-8 | mariadb | mariadb-newest | postgresql | redis | redis-newest | elasticsearch | rocketmq | middleware | dba-tools | bind | knot | powerdns | haproxy | nginx | keepalived | consul | prometheus | browser | systemd | clients | node | rumur | containers | faketime | dnsperf | mha) ;;
-    *) fail "unknown server '$what' (must be mysql, mysql-8, mariadb, mariadb-newest, postgresql, redis, redis-newest, elasticsearch, rocketmq, middleware, dba-tools, bind, knot, powerdns, haproxy, nginx, keepalived, consul, prometheus, browser, systemd, clients, node, rumur, containers, faketime, dnsperf or mha)." ;;
+    mysql | mysql-8 | mariadb | mariadb-newest | postgresql | redis | redis-newest | elasticsearch | rocketmq | middleware | dba-tools | bind | knot | powerdns | haproxy | nginx | keepalived | consul | prometheus | browser | systemd | ansible | clients | node | rumur | containers | faketime | dnsperf | mha) ;;
+    *) fail "unknown server '$what' (must be mysql, mysql-8, mariadb, mariadb-newest, postgresql, redis, redis-newest, elasticsearch, rocketmq, middleware, dba-tools, bind, knot, powerdns, haproxy, nginx, keepalived, consul, prometheus, browser, systemd, ansible, clients, node, rumur, containers, faketime, dnsperf or mha)." ;;
   esac
 done
 for what in "$@"; do

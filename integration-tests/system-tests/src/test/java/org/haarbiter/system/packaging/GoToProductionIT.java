@@ -1,0 +1,245 @@
+package org.haarbiter.system.packaging;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.assertj.core.api.SoftAssertions;
+import org.haarbiter.system.RootPrivileges;
+import org.haarbiter.testkit.Polling;
+import org.haarbiter.testkit.cluster.CommandOutput;
+import org.haarbiter.testkit.cluster.WorkDirectories;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/**
+ * Executes "Go to production" on fresh hosts. Then it counts the pages for the faults and chores of daily operation, while an application
+ * writes. A page that comes late counts for the next case.
+ */
+@Tag("production")
+class GoToProductionIT {
+    private static final int MAX_COMMANDS = 8;
+    private static final Pattern JOIN = Pattern.compile("(ha-\\w+ join \\S+ --token) (\\S+)");
+    private static final Pattern USER_TOKEN = Pattern.compile("(?m)^[0-9a-f]{64}");
+    private static final String INSTALL = "apt-get install -y /srv/ha-arbiter-*.deb";
+
+    private final SoftAssertions softly = new SoftAssertions();
+    private int countedPages;
+
+    @SuppressWarnings("NullAway.Init") // Set by the test.
+    private ProductionHosts fleet;
+
+    private interface Action {
+        void run() throws Exception;
+    }
+
+    @Test
+    void reachesProductionAndPagesOnlyWhenWritesStop() throws Exception {
+        RootPrivileges.assumeMounts("boot systemd containers");
+        Path workDir = WorkDirectories.create("ha-arbiter-production-");
+        System.out.println("logs are kept in " + workDir + " if this fails");
+        try (ProductionHosts started = new ProductionHosts(workDir)) {
+            fleet = started;
+            try {
+                followPage();
+                restarts();
+                powerFailures();
+                chores();
+                leave();
+            } catch (Exception | AssertionError e) {
+                System.out.println(fleet.hosts
+                        .host("m-1")
+                        .run("hactl status; hactl why orders; hactl log orders")
+                        .combined());
+                throw e;
+            }
+        }
+        softly.assertAll();
+        WorkDirectories.delete(workDir);
+    }
+
+    /** Only the word TOKEN is replaced, by what an earlier step has printed for that command. */
+    private void followPage() throws Exception {
+        List<DebianHosts.Step> steps = DebianHosts.Step.of(ProductionHosts.PAGE);
+        assertThat(steps).hasSizeLessThanOrEqualTo(MAX_COMMANDS);
+        for (String host : ProductionHosts.ALL) {
+            copyPackages(host);
+        }
+        StringBuilder printed = new StringBuilder();
+        for (DebianHosts.Step step : steps) {
+            String command = step.command();
+            for (Matcher join = JOIN.matcher(printed); join.find(); ) {
+                command = command.replace(join.group(1) + " TOKEN", join.group());
+            }
+            List<String> hosts = Stream.concat(ProductionHosts.ALL.stream(), Stream.of(ProductionHosts.MONITOR))
+                    .filter(host -> step.comment().contains(" " + host))
+                    .toList();
+            if (hosts.contains(ProductionHosts.MONITOR)) {
+                fleet.configurePrometheus(
+                        userToken(printed, 1), fleet.run("m-1", "cat /var/lib/ha-arbiter/master/tls/ca.crt"));
+            }
+            if (command.startsWith("hactl adopt")) {
+                fleet.startApplication();
+            }
+            for (String host : hosts) {
+                CommandOutput result =
+                        fleet.hosts.runInTerminal(host, command, command.startsWith("hactl adopt") ? "orders" : "y");
+                assertThat(result.exitCode()).as(command).isZero();
+                printed.append(result.combined());
+            }
+        }
+        fleet.assertInProduction(userToken(printed, 0));
+        assertThat(fleet.pages()).isEmpty();
+    }
+
+    private static String userToken(CharSequence printed, int index) {
+        return USER_TOKEN.matcher(printed).results().toList().get(index).group();
+    }
+
+    private void copyPackages(String host) throws IOException {
+        fleet.hosts.copyPackages(
+                host, ProductionHosts.MASTERS.contains(host) ? new String[] {"master", "cli"} : new String[] {"agent"});
+    }
+
+    private void restarts() throws Exception {
+        String reinstallServer =
+                "cd /tmp && dpkg-repack --tag=none --deb-option=-Znone mariadb-server && DEBIAN_FRONTEND=noninteractive dpkg -i mariadb-server_*.deb";
+        replay("kill -9 of the primary", () -> fleet.run(fleet.primary(), "pkill -9 -x mariadbd"));
+        replay("restart of the primary", () -> fleet.run(fleet.primary(), "systemctl restart mariadb"));
+        replay("reinstallation of a replica's server", () -> fleet.run(replica(), reinstallServer));
+        replay("reinstallation of the primary's server", () -> fleet.run(fleet.primary(), reinstallServer));
+        replay("reboot of the primary", () -> fleet.hosts.reboot(fleet.primary()));
+        replay("reinstallation of the leader's packages", () -> fleet.run(leader(), INSTALL + " --reinstall"));
+        replay("reinstallation of the primary's agent", () -> fleet.run(fleet.primary(), INSTALL + " --reinstall"));
+        for (int i = 1; i <= 3; i++) {
+            String option = "client-eviction-millis=4000" + i;
+            String restarted =
+                    "[ $(journalctl -u ha-agent@orders | grep -c 'restarting the agent to apply') = " + i + " ]";
+            replay("reload of the primary's agent", () -> {
+                String primary = fleet.primary();
+                assertThat(fleet.run(primary, "ha-agent join --set " + option)).contains("systemctl reload");
+                fleet.hosts.await(primary, restarted);
+            });
+        }
+    }
+
+    private void powerFailures() throws Exception {
+        for (int i = 0; i < 3; i++) {
+            replay("power failure of the primary", () -> {
+                String primary = fleet.primary();
+                fleet.hosts.powerOff(primary);
+                fleet.awaitQuery("up{instance='" + fleet.hosts.address(primary) + ":9101'} == 0");
+                fleet.hosts.powerOn(primary);
+            });
+        }
+        // No operator is needed in the end, but nothing can know that while the hosts are off. This also proves that a
+        // page arrives.
+        replay("power failure of all hosts", 1, () -> {
+            fleet.hosts.powerOff(ProductionHosts.ALL.toArray(String[]::new));
+            Polling.await("a page", Duration.ofMinutes(2))
+                    .until(() -> fleet.pages().size() > countedPages);
+            DebianHosts.onAll(ProductionHosts.ALL, fleet.hosts::powerOn);
+        });
+    }
+
+    private void chores() throws Exception {
+        replay("rebuild", () -> {
+            String member = " orders " + replica() + " --reason test";
+            hactl("fence" + member);
+            fleet.hosts.await("m-1", "hactl rebuild --yes --no-wait" + member);
+            fleet.hosts.await(replica(), "journalctl -u ha-agent@orders | grep -i 'step rebuild.* done'");
+            fleet.hosts.await("m-1", "hactl unfence" + member);
+        });
+        replay("empty replica, with all binary logs", () -> replaceReplica(replica()));
+        replay("replacement of a master and a replica, without binary logs", () -> {
+            for (String database : ProductionHosts.DATABASES) {
+                fleet.run(
+                        database,
+                        "mariadb -e 'FLUSH LOCAL BINARY LOGS; PURGE BINARY LOGS BEFORE NOW() + INTERVAL 1 HOUR'");
+            }
+            fleet.hosts.powerOff("m-2");
+            replaceReplica(replica());
+            fleet.hosts.await("m-1", "hactl master remove m-2 --yes --reason lost");
+            fleet.hosts.await("m-1", "hactl certificate revoke --master m-2 --yes --reason lost");
+            joinFreshHost("m-2", "--master");
+        });
+        replay("second group", () -> {
+            String join = hactl("token create cache").strip() + " --port 6379 --port-offset 10";
+            for (String database : ProductionHosts.DATABASES) {
+                fleet.run(
+                        database,
+                        "printf 'bind *\\nprotected-mode no\\n"
+                                + (database.equals("db-1") ? "" : "replicaof 10.0.1.21 6379\\n")
+                                + "' >>/etc/redis/redis.conf && systemctl restart redis-server && " + join);
+            }
+            fleet.hosts.await("m-1", "hactl adopt --all --yes && hactl group show cache | grep -c running | grep -x 3");
+            fleet.awaitQuery("ha_group_writable{group='cache'} == 1");
+        });
+    }
+
+    private void replaceReplica(String replica) throws Exception {
+        fleet.hosts.powerOff(replica);
+        fleet.hosts.await("m-1", "hactl member remove orders " + replica + " --yes --reason lost");
+        hactl("certificate revoke orders " + replica + " --yes --reason lost");
+        joinFreshHost(replica, "orders --member " + replica);
+    }
+
+    private void joinFreshHost(String host, String tokenOptions) throws Exception {
+        fleet.boot(host);
+        copyPackages(host);
+        fleet.run(host, INSTALL + " && " + hactl("token create " + tokenOptions));
+    }
+
+    private void leave() throws Exception {
+        hactl("release --all --yes");
+        DebianHosts.onAll(
+                ProductionHosts.DATABASES,
+                host -> fleet.run(
+                        host, "ha-agent leave orders && ha-agent leave cache && apt-get purge -y ha-arbiter-agent"));
+        // This warning takes longer than any page.
+        fleet.awaitQuery("count(ALERTS{alertname='ArbiterAgentDown',alertstate='firing'}) == 6");
+        countPages("release, leave and purge", 0);
+    }
+
+    private void replay(String name, Action action) throws Exception {
+        replay(name, 0, action);
+    }
+
+    private void replay(String name, int expectedPages, Action action) throws Exception {
+        // Real faults are hours apart, so no cooldown would apply.
+        fleet.hosts.host("m-1").run("hactl ack orders --reason test");
+        System.out.println(Instant.now() + " " + name);
+        action.run();
+        System.out.println("  longest pause: " + fleet.awaitSettled() + " ms");
+        countPages(name, expectedPages);
+    }
+
+    private void countPages(String name, int expected) throws IOException {
+        List<String> pages = fleet.pages();
+        System.out.println("  pages: " + pages.subList(countedPages, pages.size()));
+        softly.assertThat(pages.subList(countedPages, pages.size()))
+                .as("pages for: " + name)
+                .hasSize(expected);
+        countedPages = pages.size();
+    }
+
+    private String replica() {
+        return fleet.primary().equals("db-3") ? "db-2" : "db-3";
+    }
+
+    private String leader() {
+        return fleet.hosts
+                .await("m-1", "hactl status | grep -w leader | grep -o 'm-[123]' | head -n 1")
+                .strip();
+    }
+
+    private String hactl(String arguments) throws Exception {
+        return fleet.run("m-1", "hactl " + arguments);
+    }
+}
