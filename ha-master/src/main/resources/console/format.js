@@ -16,7 +16,7 @@ const RANKS = Object.keys(STATES);
 /** The phases of a switch, in order. */
 export const PHASES = {
   prepared: 'candidate caught up', start_committed: 'start committed', sealed: 'replicas sealed', drained: 'primary drained',
-  candidate_committed: 'candidate committed', promoted: 'new primary writable', dns: 'DNS served'};
+  candidate_committed: 'candidate committed', promoted: 'new primary writable', dns: 'DNS current'};
 
 /** @param {string} state */
 export const stateOf = state => STATES[state] ?? {symbol: '?', singular: state, plural: state};

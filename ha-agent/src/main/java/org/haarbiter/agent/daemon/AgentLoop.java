@@ -42,6 +42,7 @@ import org.haarbiter.common.model.PeerLeaseResponse;
 import org.haarbiter.common.model.PeerList;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.TargetRole;
+import org.haarbiter.common.model.text.EnumLabels;
 import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.time.Ticker;
@@ -594,7 +595,7 @@ public final class AgentLoop implements AutoCloseable {
                 long tenthsOfMillis = (endNanos - startNanos) / 100_000;
                 LOG.info(
                         "step {} done in {}.{} ms",
-                        step.getClass().getSimpleName(),
+                        EnumLabels.kebab(step.kind()),
                         tenthsOfMillis / 10,
                         tenthsOfMillis % 10);
             }

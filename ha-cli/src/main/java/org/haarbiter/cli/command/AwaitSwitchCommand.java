@@ -134,7 +134,7 @@ abstract class AwaitSwitchCommand extends MutatingCommand {
     }
 
     private static String dnsSummary(DnsNamesView dns) {
-        if (!dns.state().equals("served")) {
+        if (!dns.state().equals("current")) {
             return "";
         }
         List<String> unreachable = dns.servers().stream()

@@ -36,7 +36,7 @@ final class CliCdsTrainingMain {
              "groups": [{"name": "g", "state": "ok"}],
              "problems": [{"code": "CHECK_INCOMPLETE", "severity": "info", "message": "None.", "remedy": "None."}],
              "name": "g", "state": "ok", "members": [{"name": "a", "role": "primary", "state": "running"}],
-             "dns": {"state": "served"},
+             "dns": {"state": "current"},
              "group": "g", "rules": [{"rule": "PAUSED", "verdict": "skipped"}],
              "switches": [{"group": "g", "epoch": 2, "kind": "failover", "outcome": "completed",
                            "outage": {"totalMillis": 2, "detectionMillis": 1, "failoverMillis": 1},

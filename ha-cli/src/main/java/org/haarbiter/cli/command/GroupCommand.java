@@ -217,7 +217,8 @@ final class GroupCommand extends ParentCommand {
                             "LAST SEEN",
                             "LEASE"),
                     view.members().stream()
-                            .map(member -> row(member, view.guarantees().unit()))
+                            .map(member ->
+                                    row(member, view.epoch(), view.guarantees().unit()))
                             .toList()));
             if (positions) {
                 out.println();
@@ -244,7 +245,7 @@ final class GroupCommand extends ParentCommand {
             }
         }
 
-        private static List<String> row(MemberView member, String unit) {
+        private static List<String> row(MemberView member, long epoch, String unit) {
             Long lastSeenMillisAgo = member.agent().lastSeenMillisAgo();
             Long leaseMillis = member.writes().leaseRemainingMillis();
             return List.of(
@@ -253,7 +254,7 @@ final class GroupCommand extends ParentCommand {
                     TablePrinter.orDash(member.address()),
                     member.role(),
                     member.state(),
-                    writeState(member),
+                    writeState(member, epoch),
                     TablePrinter.orDash(member.writes().ackRole()),
                     TablePrinter.duration(member.replication().lagMillis()),
                     formatCount(member.replication().transactionsBehind(), unit),
@@ -273,22 +274,26 @@ final class GroupCommand extends ParentCommand {
                             };
         }
 
-        private static String writeState(MemberView member) {
+        private static String writeState(MemberView member, long epoch) {
             if (member.state().equals("unreachable")) {
                 return "?";
             }
             if (member.writes().writableEpoch() > 0) {
-                return "writable@" + member.writes().writableEpoch();
+                return "writable" + unlessAt(epoch, member.writes().writableEpoch());
             }
             if (member.writes().writable()) {
                 return "WRITABLE";
             }
             if (member.writes().sealedEpoch() > 0) {
-                return "sealed@" + member.writes().sealedEpoch();
+                return "sealed" + unlessAt(epoch, member.writes().sealedEpoch());
             }
             return member.writes().fencedEpoch() > 0
-                    ? "fenced@" + member.writes().fencedEpoch()
+                    ? "fenced" + unlessAt(epoch, member.writes().fencedEpoch())
                     : "read-only";
+        }
+
+        private static String unlessAt(long groupEpoch, long epoch) {
+            return epoch == groupEpoch ? "" : " (epoch " + epoch + ")";
         }
 
         private static void print(PrintWriter out, TablePrinter printer, DnsNamesView names) {

@@ -23,7 +23,7 @@ public record TablePrinter(boolean colored) {
     /** Colours a state by its severity. */
     public String state(String value) {
         return switch (value.strip()) {
-            case "ok", "running", "leader", "served", "matches", "completed", "fires" -> colorize(GREEN, value);
+            case "ok", "running", "leader", "current", "matches", "completed", "fires" -> colorize(GREEN, value);
             case "down", "dead", "hung", "unreachable", "critical", "stops" -> colorize(RED, value);
             case "degraded",
                     "switching",

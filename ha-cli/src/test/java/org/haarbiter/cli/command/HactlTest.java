@@ -85,7 +85,7 @@ class HactlTest {
         assertThat(result.out())
                 .startsWith("PROBLEMS\n  warning MASTER_UNREACHABLE m3: ")
                 .contains("127.0.0.3:7100 is unreachable from m1");
-        assertThat(result.out()).containsPattern("orders +mysql +ok +db-1 +127.0.1.1:3306 +1 +3/3 +0 ms +served");
+        assertThat(result.out()).containsPattern("orders +mysql +ok +db-1 +127.0.1.1:3306 +1 +3/3 +0 ms +current");
         assertThat(result.out()).doesNotContain("\u001b");
     }
 
@@ -289,8 +289,8 @@ class HactlTest {
         assertThat(result.code()).isZero();
         assertThat(result.out())
                 .contains("primary db-1, epoch 1, lossless")
-                .containsPattern("db-1 +north +127.0.1.1:3306 +primary +running +writable@1")
-                .containsPattern("db-2 +north +127.0.1.2:3306 +replica +running +read-only|fenced@1")
+                .containsPattern("db-1 +north +127.0.1.1:3306 +primary +running +writable ")
+                .containsPattern("db-2 +north +127.0.1.2:3306 +replica +running +read-only|fenced")
                 .contains("orders-rw -> 127.0.1.1 (ttl 1 s)")
                 .contains("db-1 received 3e11fa47");
         assertThat(hactl("group", "list").out()).contains("orders").doesNotContain("PROBLEMS");
@@ -792,7 +792,7 @@ class HactlTest {
         assertThat(healthy.out())
                 .contains("Zone db.test, managed by a test")
                 .contains("127.0.0.53:53  all records match")
-                .containsPattern("orders-rw +127.0.1.1 +1 s +orders +1 +served");
+                .containsPattern("orders-rw +127.0.1.1 +1 s +orders +1 +current");
         assertThat(hactl("dns", "diff").code()).isZero();
         assertThat(hactl("dns", "diff").out()).contains("no difference");
 

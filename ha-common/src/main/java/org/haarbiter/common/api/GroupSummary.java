@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  * @param site the primary's site; empty until the group is adopted
  * @param epoch the fencing token; 0 until the group is adopted
  * @param health member health statistics
- * @param dns {@code served}, {@code pending} or {@code none}: whether DNS points to the primary
+ * @param dns {@code current}, {@code pending} or {@code none}: whether DNS points to the primary
  * @param pendingMembers until the group is adopted, the addresses of registered servers that no agent has reported yet
  * @param addressChanges member address changes that await an operator's confirmation
  * @param problems as in {@link GroupView}

@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
  *     before that
  * @param phasesMillis the duration of each phase as measured by the leader, by name, in fractional ms
  * @param timeline the measured phases in order; empty if no leader has measured any
- * @param dns {@code served} or {@code pending}: whether the DNS servers were seen to serve this epoch; {@code none} if
+ * @param dns {@code current} or {@code pending}: whether the DNS servers were seen to serve this epoch; {@code none} if
  *     the arbiter does not manage DNS, or a later switch's records were served instead
  * @param evidence each member's last report when the switch began
  * @param events the entries, oldest first

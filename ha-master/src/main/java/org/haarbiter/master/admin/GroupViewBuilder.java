@@ -390,9 +390,9 @@ final class GroupViewBuilder {
         DnsNamesView dnsStatus = masterInfo.zone().dnsStatus().apply(group.name());
         boolean published = group.dns().publishedEpoch() >= group.epoch();
         if (dnsStatus != null) {
-            boolean served = dnsStatus.state().equals("served") && dnsStatus.epoch() == group.epoch();
+            boolean served = dnsStatus.state().equals("current") && dnsStatus.epoch() == group.epoch();
             return new DnsNamesView(
-                    served ? "served" : "pending",
+                    served ? "current" : "pending",
                     dnsStatus.epoch(),
                     group.dns().publishedEpoch(),
                     dnsStatus.detail(),
@@ -403,7 +403,7 @@ final class GroupViewBuilder {
         return group.dns().publishedEpoch() == 0 || masterInfo.zone().name().isEmpty()
                 ? DnsNamesView.none()
                 : new DnsNamesView(
-                        published ? "served" : "pending",
+                        published ? "current" : "pending",
                         group.epoch(),
                         group.dns().publishedEpoch(),
                         "",

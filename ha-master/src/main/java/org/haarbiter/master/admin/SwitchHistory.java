@@ -318,7 +318,7 @@ final class SwitchHistory {
     private static String dnsState(
             MasterInfo masterInfo, @Nullable Group group, boolean isCurrentEpoch, boolean published) {
         if (published) {
-            return "served";
+            return "current";
         }
         boolean managed = group != null
                 && !masterInfo.zone().name().isEmpty()

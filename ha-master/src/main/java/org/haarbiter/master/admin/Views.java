@@ -365,7 +365,7 @@ public final class Views {
             List<VerificationResult> results,
             long verifiedAtMillis) {
         return new DnsNamesView(
-                served ? "served" : "pending",
+                served ? "current" : "pending",
                 desired.epoch(),
                 0,
                 detail,

@@ -7,6 +7,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.LongStream;
 import org.haarbiter.common.api.AuditLogView;
+import org.haarbiter.common.api.DnsView;
 import org.haarbiter.common.api.EventView;
 import org.haarbiter.common.api.MastersView;
 import org.haarbiter.master.core.state.AuditEvent;
@@ -23,7 +24,7 @@ class SwitchHistoryTest {
             1,
             List.of(),
             new MastersView.Timestamps(0, 0),
-            MasterInfo.Zone.NONE,
+            new MasterInfo.Zone("db.example.", "", DnsView.Provider.NONE, List.of(), new TreeMap<>(), group -> null),
             group -> null,
             group -> List.of(),
             List.of());

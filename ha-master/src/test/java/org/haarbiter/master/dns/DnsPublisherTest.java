@@ -43,7 +43,7 @@ class DnsPublisherTest {
     @Test
     void periodicCheckRaisesAndClearsWarning() {
         publisher.publish(desired(1, "10.0.0.1"));
-        await("served", () -> isServed(1));
+        await("current", () -> isServed(1));
         assertThat(publisher.warnings("orders")).isEmpty();
 
         dns.setBehavior(Behavior.REJECT_UPDATES);
@@ -97,7 +97,7 @@ class DnsPublisherTest {
     @Test
     void removedGroupHasNoWarnings() {
         publisher.publish(desired(1, "10.0.0.1"));
-        await("served", () -> isServed(1));
+        await("current", () -> isServed(1));
         dns.setBehavior(Behavior.REJECT_UPDATES);
         await("reported as a warning", () -> !publisher.warnings("orders").isEmpty());
         publisher.removeAll();
@@ -114,7 +114,7 @@ class DnsPublisherTest {
                 .satisfies(s -> assertThat(s.detail()).isEqualTo(REJECTION));
 
         dns.setBehavior(Behavior.NORMAL);
-        await("served", () -> isServed(2));
+        await("current", () -> isServed(2));
         assertThat(dns.addresses("rw.orders")).containsExactly("10.0.0.2");
     }
 
@@ -244,7 +244,7 @@ class DnsPublisherTest {
             stalledPublisher.publish(desired("orders", 2, "10.0.0.2"));
             await("updated again", () -> blocking.dns.addresses("rw.orders").equals(List.of("10.0.0.2")));
             blocking.readPermits.release(1_000);
-            await("served", () -> allServed(stalledPublisher, "hanging-", 3) && isServed(stalledPublisher, "orders"));
+            await("current", () -> allServed(stalledPublisher, "hanging-", 3) && isServed(stalledPublisher, "orders"));
         }
     }
 

@@ -14,6 +14,7 @@ import java.util.TreeSet;
 import java.util.stream.Collectors;
 import org.haarbiter.common.api.AddressChange;
 import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.common.api.DnsView;
 import org.haarbiter.common.api.GroupRegistration;
 import org.haarbiter.common.api.GroupSummary;
 import org.haarbiter.common.api.MasterView;
@@ -990,7 +991,8 @@ final class MasterScenario {
                         .map(host -> new MasterView(host, "", host + ":7101", "", "", "follower", ""))
                         .toList(),
                 new MastersView.Timestamps(0, 0),
-                MasterInfo.Zone.NONE,
+                new MasterInfo.Zone(
+                        "db.example.", "", DnsView.Provider.NONE, List.of(), new TreeMap<>(), group -> null),
                 group -> null,
                 group -> List.of(),
                 List.of());

@@ -89,7 +89,7 @@ class OutageReportTest {
                 700L,
                 new TreeMap<>(),
                 List.of(),
-                "served",
+                "current",
                 new TreeMap<>(),
                 List.of());
     }

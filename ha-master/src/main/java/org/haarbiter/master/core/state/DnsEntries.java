@@ -146,7 +146,7 @@ public final class DnsEntries {
      *
      * @param changes the new serving members, by group
      */
-    @LogEntry.Kind("serving-changed")
+    @LogEntry.Kind("routing-changed")
     public record ServingChanged(SortedMap<String, ServingMembers> changes, long timestampMillis)
             implements AtAnyEpoch {
         public ServingChanged {
@@ -176,11 +176,11 @@ public final class DnsEntries {
                             timestampMillis,
                             single ? first.name() : "",
                             single ? first.epoch() : 0,
-                            "serving-changed",
+                            "routing-changed",
                             "arbiter",
                             single
-                                    ? "serving members changed: " + details.get(first.name())
-                                    : "serving members of " + changed.size() + " groups changed",
+                                    ? "client routing changed: " + details.get(first.name())
+                                    : "the client routing of " + changed.size() + " groups changed",
                             single ? new TreeMap<>() : details));
         }
     }

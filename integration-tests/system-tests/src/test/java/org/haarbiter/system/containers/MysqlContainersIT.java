@@ -67,7 +67,7 @@ class MysqlContainersIT extends SidecarContract {
                                     TIMEOUT,
                                     group -> group.phase().equals("steady")
                                             && !group.primary().equals(killed)
-                                            && group.dns().state().equals("served"));
+                                            && group.dns().state().equals("current"));
                 }
             }
         }

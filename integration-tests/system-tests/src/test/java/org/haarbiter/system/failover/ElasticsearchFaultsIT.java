@@ -339,7 +339,7 @@ class ElasticsearchFaultsIT {
     }
 
     private static boolean isDnsServed(GroupView group) {
-        return group.dns().state().equals("served");
+        return group.dns().state().equals("current");
     }
 
     private static boolean dnsContains(GroupView group, ElasticsearchNode node) {

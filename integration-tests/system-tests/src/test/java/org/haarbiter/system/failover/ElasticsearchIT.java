@@ -123,7 +123,7 @@ class ElasticsearchIT {
                         TestCluster.GROUP,
                         "has removed the class and its DNS name",
                         TIMEOUT,
-                        group -> group.dns().state().equals("served")
+                        group -> group.dns().state().equals("current")
                                 && group.dns().desired().stream()
                                         .noneMatch(name -> name.name().equals(TRAFFIC_CLASS)));
         assertThat(addresses(cluster, TRAFFIC_CLASS)).isEmpty();
@@ -139,7 +139,7 @@ class ElasticsearchIT {
                         TestCluster.GROUP,
                         "resolves " + name + " to " + expected,
                         TIMEOUT,
-                        group -> group.dns().state().equals("served")
+                        group -> group.dns().state().equals("current")
                                 && group.dns().desired().stream()
                                         .anyMatch(entry -> entry.name().equals(name)
                                                 && entry.addresses().equals(expected)));
@@ -187,7 +187,7 @@ class ElasticsearchIT {
                             "reports the exited node, and removes it from DNS",
                             TIMEOUT,
                             group -> reportsDeadNode(group, cluster.name(), elected.name())
-                                    && group.dns().state().equals("served")
+                                    && group.dns().state().equals("current")
                                     && group.dns().desired().stream()
                                             .noneMatch(name -> name.addresses()
                                                     .contains(elected.http().host())));

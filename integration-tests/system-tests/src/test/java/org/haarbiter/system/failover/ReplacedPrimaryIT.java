@@ -246,7 +246,7 @@ class ReplacedPrimaryIT {
         int logged = Files.readString(log).length();
         cluster.servers().setIsolated(primary.name(), true);
         CompletableFuture<Boolean> write = insert(cluster, primary, id);
-        Polling.await("the fence", TIMEOUT).until(() -> Files.readString(log).indexOf("step Fence done", logged) >= 0);
+        Polling.await("the fence", TIMEOUT).until(() -> Files.readString(log).indexOf("step fence done", logged) >= 0);
         assertThat(write).succeedsWithin(TIMEOUT).isEqualTo(false);
         assertThat(primary.isAlive()).isTrue();
         assertThat(primary.queryAsRoot("SELECT COUNT(*) FROM app.writes WHERE id=" + id))

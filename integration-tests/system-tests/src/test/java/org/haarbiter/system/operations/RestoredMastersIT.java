@@ -136,7 +136,7 @@ class RestoredMastersIT {
                         TIMEOUT,
                         group -> group.epoch() > aboveEpoch
                                 && group.phase().equals("steady")
-                                && group.dns().state().equals("served"));
+                                && group.dns().state().equals("current"));
     }
 
     private static void hactl(TestCluster cluster, String command, String argument) throws Exception {

@@ -136,7 +136,10 @@ final class DebianHosts implements AutoCloseable {
         for (String name : names) {
             saveJournal(name);
         }
-        host(bridge).runChecked(Stream.of(names).map(name -> "ip link set " + link(name) + " down").collect(Collectors.joining(" && ")));
+        host(bridge)
+                .runChecked(Stream.of(names)
+                        .map(name -> "ip link set " + link(name) + " down")
+                        .collect(Collectors.joining(" && ")));
         for (String name : names) {
             host(name).powerOff();
             poweredOff.add(name);

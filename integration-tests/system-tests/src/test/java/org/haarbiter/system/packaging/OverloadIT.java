@@ -130,7 +130,7 @@ class OverloadIT {
         }
         int logged = log(replica).length();
         cluster.agent(replica).start();
-        awaitLogged(replica, logged, "step Follow done");
+        awaitLogged(replica, logged, "step follow done");
         // The next test starves this agent before its warm-up has ended.
     }
 

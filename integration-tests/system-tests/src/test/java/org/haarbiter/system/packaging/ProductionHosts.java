@@ -106,7 +106,8 @@ final class ProductionHosts implements AutoCloseable {
         assertThat(run("m-3", "hactl status")).contains("m-1", "m-2", "m-3", "leader");
         for (String master : MASTERS) {
             String url = "https://" + hosts.address(master) + ":7301/";
-            assertThat(run(MONITOR, WITH_CA + "--location -H 'Accept: text/html' " + url)).contains("<html");
+            assertThat(run(MONITOR, WITH_CA + "--location -H 'Accept: text/html' " + url))
+                    .contains("<html");
             assertThat(hosts.host(MONITOR).run(WITH_CA + url + "v1/me").exitCode())
                     .as("without a login")
                     .isNotZero();
@@ -174,18 +175,6 @@ final class ProductionHosts implements AutoCloseable {
 
     @Override
     public void close() throws IOException {
-        /*HOLD*/ for (String n : ALL) {
-            Files.writeString(
-                    Path.of("/tmp/u/on-" + n),
-                    String.join(" ", hosts.host(n).command("\"$1\"").command()));
-        }
-        Files.writeString(
-                Path.of("/tmp/u/on-monitor"),
-                String.join(" ", hosts.host(MONITOR).command("\"$1\"").command()));
-        System.out.println("HOLDING");
-        while (Files.exists(Path.of("/tmp/u/hold"))) {
-            java.util.concurrent.locks.LockSupport.parkNanos(500_000_000L);
-        } /*END*/
         clients.forEach(Process::destroyForcibly);
         hosts.close();
     }

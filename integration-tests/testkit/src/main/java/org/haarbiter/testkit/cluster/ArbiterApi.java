@@ -121,7 +121,7 @@ public final class ArbiterApi {
                         timeout,
                         g -> g.phase().equals("steady")
                                 && open(g)
-                                && g.dns().state().equals("served"))
+                                && g.dns().state().equals("current"))
                 .primary();
     }
 
@@ -131,7 +131,7 @@ public final class ArbiterApi {
                 group,
                 "is steady and published",
                 timeout,
-                g -> g.phase().equals("steady") && g.dns().state().equals("served"));
+                g -> g.phase().equals("steady") && g.dns().state().equals("current"));
     }
 
     /** Waits until the group has recovered, as defined by {@link #isRecovered}. */
@@ -196,7 +196,7 @@ public final class ArbiterApi {
                 // from promotion.
                 && group.members().stream()
                         .allMatch(m -> m.agent().electable() || m.problems().isEmpty())
-                && group.dns().state().equals("served");
+                && group.dns().state().equals("current");
     }
 
     /** True if every replica that could acknowledge does so, except those in the primary's site if the group must survive that site. */

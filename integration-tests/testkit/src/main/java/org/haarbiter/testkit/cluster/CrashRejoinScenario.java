@@ -179,7 +179,7 @@ public final class CrashRejoinScenario implements AutoCloseable {
     /** The agent's last warning about the truncation since it last enabled writes. */
     private String rebuildReason(SqlServer server) throws IOException {
         String log = Files.readString(cluster.agents().configFile(server.name()).resolveSibling("log"));
-        return log.substring(Math.max(0, log.lastIndexOf("step Promote done")))
+        return log.substring(Math.max(0, log.lastIndexOf("step promote done")))
                 .lines()
                 .filter(line -> line.contains(" WARNING ") && line.contains("truncat"))
                 .reduce((earlier, later) -> later)

@@ -122,7 +122,7 @@ public final class LargeFleet implements AutoCloseable {
         await(
                 "all groups are healthy",
                 () -> countGroups(group ->
-                                group.state().equals("ok") && group.dns().equals("served"))
+                                group.state().equals("ok") && group.dns().equals("current"))
                         == groups);
     }
 

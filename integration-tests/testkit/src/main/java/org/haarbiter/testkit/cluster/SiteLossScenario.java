@@ -78,7 +78,7 @@ public final class SiteLossScenario {
     }
 
     private static boolean isHealthy(GroupSummary group) {
-        return group.state().equals("ok") && group.dns().equals("served");
+        return group.state().equals("ok") && group.dns().equals("current");
     }
 
     private static boolean hasPrimaryInNorth(GroupSummary group) {
@@ -118,7 +118,7 @@ public final class SiteLossScenario {
                 boolean allServed = status.groups().stream()
                         .filter(group -> !group.name().equals(TestCluster.GROUP))
                         .allMatch(group ->
-                                !hasPrimaryInNorth(group) && group.dns().equals("served"));
+                                !hasPrimaryInNorth(group) && group.dns().equals("current"));
                 dnsMillis = Double.isNaN(dnsMillis) && allServed ? millisSince(lossNanos) : dnsMillis;
             }
             if (millisSince(lossNanos) > TIMEOUT.toMillis()) {

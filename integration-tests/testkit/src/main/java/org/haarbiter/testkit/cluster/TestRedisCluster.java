@@ -239,7 +239,7 @@ public final class TestRedisCluster implements AutoCloseable {
                         TIMEOUT,
                         group -> group.primary().equals(primary)
                                 && group.state().equals("ok")
-                                && group.dns().state().equals("served"));
+                                && group.dns().state().equals("current"));
     }
 
     /** The name of a shard's group. */

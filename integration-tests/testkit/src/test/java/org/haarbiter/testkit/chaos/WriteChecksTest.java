@@ -85,7 +85,7 @@ class WriteChecksTest {
                 10L,
                 new TreeMap<>(),
                 List.of(),
-                "served",
+                "current",
                 new TreeMap<>(),
                 List.of());
     }
