@@ -67,7 +67,7 @@ class ConsoleCommandsIT {
         try (browser;
                 LoopbackMasters masters = new LoopbackMasters(workDir, 3);
                 ServerSocket web = new ServerSocket(0, 10_000, InetAddress.getLoopbackAddress())) {
-            startMasters(masters, ca, workDir);
+            startMasters(masters, ca);
             startGroup("orders", 1, masters, ca, workDir);
             startGroup("old", 2, masters, ca, workDir);
             browser.openWhenReady(ADDRESS + "/console/");
@@ -96,7 +96,7 @@ class ConsoleCommandsIT {
         WorkDirectories.delete(workDir);
     }
 
-    private void startMasters(LoopbackMasters masters, TestCa ca, Path workDir) throws Exception {
+    private void startMasters(LoopbackMasters masters, TestCa ca) throws Exception {
         for (int i = 1; i <= 3; i++) {
             TlsSettings tls = ca.issue(
                     "m" + i,
