@@ -95,22 +95,30 @@
       changed_when: ha_arbiter_accepted.rc <= 1 and (ha_arbiter_accepted.stdout | from_json).accepted | default([]) | length > 0
       failed_when: ha_arbiter_accepted.rc > 1
 
-    # A rejection changes nothing, and ends when the new agents have reported.
-    - name: Adopt the groups
-      ansible.builtin.command: hactl adopt --yes --reason Ansible {{ ha_arbiter_complete | map('quote') | join(' ') }}
-      when: ha_arbiter_adopt | bool and ha_arbiter_complete | length > 0
+    - name: List the groups
+      ansible.builtin.command: hactl --output json group list
+      register: ha_arbiter_groups
+      check_mode: false
+      changed_when: false
+
+    # A rejection changes nothing, and ends when the new agents have reported. Until the first has, the group is unknown (5).
+    - name: Adopt the new groups
+      ansible.builtin.command: hactl adopt --yes --reason Ansible {{ item | quote }}
+      loop: "{{ ha_arbiter_complete | difference((ha_arbiter_groups.stdout | from_json).groups | rejectattr('state', 'in', ['observed', 'not-adopted']) | map(attribute='name') | list) }}"
+      when: ha_arbiter_adopt | bool
       register: ha_arbiter_adoption
-      until: ansible_check_mode or ha_arbiter_adoption.rc != 1
+      until: ansible_check_mode or ha_arbiter_adoption.rc not in [1, 5]
       retries: 12
       delay: 5
-      changed_when: "': plan' in ha_arbiter_adoption.stdout and ha_arbiter_adoption.rc != 1"
       ignore_errors: true
 
     - name: Apply the policies
       ansible.builtin.command:
         cmd: hactl group apply --file /dev/stdin --reason Ansible {{ '--dry-run' if ansible_check_mode else '' }}
-        stdin: "{{ ha_arbiter_policies | to_json }}"
-      when: ha_arbiter_policies is mapping
+        stdin: "{{ ha_arbiter_policies | combine({'groups': in_this_run}) | to_json }}"
+      vars:
+        in_this_run: "{{ ha_arbiter_policies.groups | dict2items | rejectattr('key', 'in', ha_arbiter_incomplete) | list | items2dict }}"
+      when: ha_arbiter_policies is mapping and in_this_run | length > 0
       register: ha_arbiter_policy
       check_mode: false
       changed_when: "'group(s): 0 ' not in ha_arbiter_policy.stdout"
@@ -119,6 +127,6 @@
     - name: Report what was rejected
       ansible.builtin.fail:
         msg: "{{ item.stdout_lines[-20:] + item.stderr_lines }}"
-      loop: "{{ [ha_arbiter_accepted, ha_arbiter_adoption, ha_arbiter_policy] | selectattr('rc', 'defined') | selectattr('rc') | list }}"
+      loop: "{{ ([ha_arbiter_accepted, ha_arbiter_policy] + ha_arbiter_adoption.results | default([])) | selectattr('rc', 'defined') | selectattr('rc') | list }}"
       loop_control:
         label: "{{ item.cmd[:5] | join(' ') }}"

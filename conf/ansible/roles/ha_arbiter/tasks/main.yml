@@ -3,6 +3,12 @@
     msg: ha_arbiter_group is not set (must be the name of this server's group)
   when: "'ha_arbiter_databases' in group_names and not ha_arbiter_group"
 
+# On Debian, a host's own name resolves to a loopback address.
+- name: Check that each host has an IP address
+  ansible.builtin.fail:
+    msg: "ha_arbiter_address: {{ ha_arbiter_address }} (must be an IP address; set it, or ansible_host)"
+  when: ha_arbiter_address is not match('[0-9.]+$|[0-9A-Fa-f]*:[0-9A-Fa-f:]+$')
+
 - name: Install the packages
   ansible.builtin.import_tasks: packages.yml
 

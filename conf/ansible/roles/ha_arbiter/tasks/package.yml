@@ -7,7 +7,18 @@
     pattern: "{{ ha_arbiter_packages }}/ha-arbiter-{{ ha_arbiter_package }}_*.deb"
     found: "{{ query('ansible.builtin.fileglob', pattern) }}"
 
-- name: Install ha-arbiter-{{ ha_arbiter_package }}
-  ansible.builtin.apt:
-    deb: /var/cache/apt/archives/ha-arbiter-{{ ha_arbiter_package }}.deb
+- name: Install with its dependencies
   when: not ansible_check_mode
+  block:
+    - name: Install ha-arbiter-{{ ha_arbiter_package }}
+      ansible.builtin.apt:
+        deb: /var/cache/apt/archives/ha-arbiter-{{ ha_arbiter_package }}.deb
+
+  rescue:
+    - name: Update the package lists, which may be too old for Java
+      ansible.builtin.apt:
+        update_cache: true
+
+    - name: Retry the installation
+      ansible.builtin.apt:
+        deb: /var/cache/apt/archives/ha-arbiter-{{ ha_arbiter_package }}.deb
