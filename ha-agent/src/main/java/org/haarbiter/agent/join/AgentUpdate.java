@@ -153,17 +153,19 @@ final class AgentUpdate {
     /** Reads the settings as the agent would, with its user and variables. One that rejects them at a start stays down. */
     private void requireReadable(SettingsOverrides desired) throws IOException, JoinException {
         Path staged = layout.settings().resolveSibling("agent-" + layout.group() + ".yaml.new");
+        // A file, because the options --wait and --pipe need D-Bus, which a minimal host lacks.
+        Path output = Files.createTempFile(layout.directory(), "check-", ".txt");
         try {
             HostChanges.replace(staged, desired.settings().toYaml(), null, settingsGroup());
             HostChanges.run(
                     "systemd-run",
                     "--quiet",
-                    "--wait",
-                    "--pipe",
                     "--collect",
+                    "--service-type=oneshot",
                     "--uid=" + server.user(),
                     "--gid=" + settingsGroup(),
-                    "--property=RuntimeMaxSec=120",
+                    "--property=TimeoutStartSec=120",
+                    "--property=StandardOutput=append:" + output,
                     "--property=EnvironmentFile=-/etc/default/ha-arbiter-agent",
                     "--property=Environment=" + HostChanges.unitProperty(layout.unit(), "Environment"),
                     AgentLayout.PROGRAM,
@@ -173,12 +175,16 @@ final class AgentUpdate {
                     staged.toString());
         } catch (JoinException e) {
             // Without the command line, which has the unit's variables.
+            String errors = Files.size(output) > 0
+                    ? HostChanges.run("head", "--bytes=8K", output.toString())
+                    : ErrorText.of(e).replaceFirst("(?s).*?\\.new' failed: ", "");
             throw new JoinException(
                     "The agent would reject the new settings, so nothing was changed: "
-                            + TextSanitizer.sanitize(ErrorText.of(e).replaceFirst("(?s).*?\\.new' failed: ", "")),
+                            + TextSanitizer.sanitize(errors),
                     e);
         } finally {
             Files.deleteIfExists(staged);
+            Files.delete(output);
         }
     }
 
