@@ -26,6 +26,7 @@ public final class AgentConnection {
     private volatile @Nullable PasswordTask lastPasswordTask;
     private volatile InboundThrottle throttle;
     private volatile CertificateNames names = CertificateNames.NONE;
+    private volatile boolean enrolled;
     private volatile @Nullable IdentityRules rules;
     private volatile @Nullable String verifiedHost;
 
@@ -41,6 +42,11 @@ public final class AgentConnection {
         this.remote = remote;
         this.channel = channel;
         this.throttle = throttle;
+    }
+
+    /** Whether the agent's certificate is from the built-in CA. */
+    public boolean isEnrolled() {
+        return enrolled;
     }
 
     /** The agent's address. */
@@ -97,7 +103,12 @@ public final class AgentConnection {
      *
      * @param sharedThrottle the throttle shared by all connections with this certificate
      */
-    void onAuthenticated(CertificateNames peerNames, IdentityRules identityRules, InboundThrottle sharedThrottle) {
+    void onAuthenticated(
+            CertificateNames peerNames,
+            boolean fromBuiltInCa,
+            IdentityRules identityRules,
+            InboundThrottle sharedThrottle) {
+        enrolled = fromBuiltInCa;
         names = peerNames;
         rules = identityRules;
         throttle = sharedThrottle;

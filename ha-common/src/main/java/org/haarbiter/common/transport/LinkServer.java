@@ -34,6 +34,7 @@ import org.haarbiter.common.ratelimit.ConnectionLimits;
 import org.haarbiter.common.ratelimit.LruMap;
 import org.haarbiter.common.time.Ticker;
 import org.haarbiter.common.tls.CertificateNames;
+import org.haarbiter.common.tls.KeyIds;
 import org.haarbiter.common.tls.PeerVerifier;
 import org.haarbiter.common.tls.TlsContext;
 import org.jspecify.annotations.Nullable;
@@ -300,6 +301,7 @@ public final class LinkServer implements AutoCloseable {
                         acceptor.onAuthenticated(context.channel());
                         agent.onAuthenticated(
                                 names,
+                                KeyIds.isInSerial(TlsContext.chain(session).get(0)),
                                 tls.rules(),
                                 throttles.getOrCreate(names, () -> new InboundThrottle(settings, ticker)));
                         onConnected(context);

@@ -114,7 +114,9 @@ final class AgentAdmission implements LinkServerListener, AutoCloseable {
     public void onHeartbeat(AgentConnection from, Heartbeat heartbeat, long arrivedNanos) throws WireException {
         verifyReportedAddress(from, heartbeat.report());
         Enrollments enrollments = loop.state().enrollments();
-        if (enrollments.isPending(heartbeat.report().group(), heartbeat.report().member())) {
+        if (from.isEnrolled()
+                && enrollments.isPending(
+                        heartbeat.report().group(), heartbeat.report().member())) {
             // Without a task, the agent does not poll the join port either.
             return;
         }

@@ -13,6 +13,7 @@ import org.haarbiter.master.core.rules.CommandOutcome;
 import org.haarbiter.master.core.rules.SwitchoverInitiator;
 import org.haarbiter.master.core.state.Change;
 import org.haarbiter.master.core.state.ClusterState;
+import org.haarbiter.master.core.state.EnrollmentEntries;
 import org.haarbiter.master.core.state.Evacuation;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.LogEntry;
@@ -154,7 +155,8 @@ public final class CommandTable {
         }
         CommandOutcome outcome = validator.get();
         LogEntry entry = outcome.entry();
-        return entry == null
+        // The acceptances of one rollout would displace the whole history. The audit log has them.
+        return entry == null || entry instanceof EnrollmentEntries.AgentAccepted
                 ? outcome
                 : ChangeCommands.recorded(
                         state,

@@ -9,6 +9,7 @@ import org.haarbiter.master.core.enrollment.GroupPassword;
 import org.haarbiter.master.core.rules.CommandOutcome;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.EnrollmentEntries;
+import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.PasswordEntries;
 import org.jspecify.annotations.Nullable;
 
@@ -120,6 +121,11 @@ final class EnrollmentCommands {
         String hosts = String.join(", ", holder.hosts());
         if (state.enrollments().isRevoked(holder)) {
             return CommandOutcome.rejected("the key of " + holder.label() + " is revoked");
+        }
+        Group group = state.group(holder.group());
+        if (group != null && group.members().containsKey(holder.name())) {
+            return CommandOutcome.rejected(holder.name()
+                    + " is a member with a certificate from another CA; revoke the key of " + holder.label());
         }
         if (command.host() != null && !holder.hosts().equals(List.of(command.host()))) {
             return CommandOutcome.rejected(holder.label() + " has joined from " + hosts + ", not " + command.host());
