@@ -35,7 +35,7 @@
   <build>
     <resources>
       <!-- The source of hactl explain. -->
-      <resource><directory>../docs/how-to</directory><includes><include>troubleshooting.md</include></includes></resource>
+      <resource><directory>../docs/reference</directory><includes><include>problem-codes.md</include></includes></resource>
     </resources>
     <plugins>
       <!--

@@ -61,7 +61,7 @@ tests:
             exp_annotations:
               summary: "Master m3 is unreachable"
               description: "Prometheus cannot scrape this master. Failover works as long as a majority of the masters is up. Run 'hactl status'."
-              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#master_unreachable"
+              runbook_url: "http://m1:7301/docs/reference/problem-codes.md#master_unreachable"
   - name: ArbiterMasterDown is quiet
     interval: 10s
     input_series:
@@ -83,7 +83,7 @@ tests:
             exp_annotations:
               summary: "Agent db1 is unreachable"
               description: "Prometheus cannot scrape this agent. Its server may still be running, but a primary cannot renew its lease without its agent. Check the ha-agent journal on that host."
-              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#agent_unreachable"
+              runbook_url: "http://m1:7301/docs/reference/problem-codes.md#agent_unreachable"
   - name: ArbiterAgentDown is quiet
     interval: 10s
     input_series:
@@ -105,7 +105,7 @@ tests:
             exp_annotations:
               summary: "2 member(s) are unreachable"
               description: "The leader receives no heartbeats from their agents, which are down or partitioned from it. Run 'hactl status'."
-              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#agent_unreachable"
+              runbook_url: "http://m1:7301/docs/reference/problem-codes.md#agent_unreachable"
   - name: ArbiterMembersUnreachable is quiet
     interval: 10s
     input_series:
@@ -220,7 +220,7 @@ tests:
             exp_annotations:
               summary: "Group shop is flapping"
               description: "It had 3 failovers or switchovers in the last 15 minutes. Run 'hactl log shop'."
-              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#failover_cooldown"
+              runbook_url: "http://m1:7301/docs/reference/problem-codes.md#failover_cooldown"
   - name: ArbiterGroupFlapping is quiet
     interval: 10s
     input_series:
@@ -242,7 +242,7 @@ tests:
             exp_annotations:
               summary: "Group shop has no failover candidate"
               description: "No electable replica is reachable, running and has complete data. If the primary fails now, it cannot be replaced. Run 'hactl why shop'."
-              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#no_eligible_candidate"
+              runbook_url: "http://m1:7301/docs/reference/problem-codes.md#no_eligible_candidate"
   - name: ArbiterCannotFailOver is quiet
     interval: 10s
     input_series:
@@ -264,7 +264,7 @@ tests:
             exp_annotations:
               summary: "1 group(s) are not adopted"
               description: "A group has no automatic failover until it is adopted. Run 'hactl status', then 'hactl why GROUP'."
-              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#group_not_adopted"
+              runbook_url: "http://m1:7301/docs/reference/problem-codes.md#group_not_adopted"
   - name: ArbiterGroupNotAdopted is quiet
     interval: 10s
     input_series:
@@ -286,7 +286,7 @@ tests:
             exp_annotations:
               summary: "Many primaries became unreachable at once"
               description: "Either a site is down or the leader is partitioned. The leader checks with the other masters before it starts failovers. Run 'hactl status'."
-              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#mass_failure_suspected"
+              runbook_url: "http://m1:7301/docs/reference/problem-codes.md#mass_failure_suspected"
   - name: ArbiterMassFailure is quiet
     interval: 10s
     input_series:
@@ -308,7 +308,7 @@ tests:
             exp_annotations:
               summary: "7 group(s) are queued for failover"
               description: "The limit on concurrent failovers is reached, so groups fail over in order of priority. Run 'hactl status'."
-              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#switches_queued"
+              runbook_url: "http://m1:7301/docs/reference/problem-codes.md#switches_queued"
   - name: ArbiterSwitchesQueued is quiet
     interval: 10s
     input_series:
@@ -335,7 +335,7 @@ tests:
             exp_annotations:
               summary: "Split brain: 2 servers of shop are writable"
               description: "Only the primary may accept writes, or the data diverges. Run 'hactl status' immediately."
-              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#split_brain"
+              runbook_url: "http://m1:7301/docs/reference/problem-codes.md#split_brain"
   - name: ArbiterSplitBrain is quiet
     interval: 10s
     input_series:
@@ -380,7 +380,7 @@ tests:
             exp_annotations:
               summary: "Member b of shop is down"
               description: "Its server does not respond to its agent, or the agent is unreachable. Run 'hactl status'."
-              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#server_down"
+              runbook_url: "http://m1:7301/docs/reference/problem-codes.md#server_down"
   - name: ArbiterMemberDown is quiet
     interval: 10s
     input_series:
@@ -426,7 +426,7 @@ tests:
             exp_annotations:
               summary: "Replication has stopped on b of shop"
               description: "The server is running and read-only, but receives nothing from a source. Run 'hactl why shop'."
-              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#replication_receiver_stopped"
+              runbook_url: "http://m1:7301/docs/reference/problem-codes.md#replication_receiver_stopped"
   - name: ArbiterReplicationStopped is quiet
     interval: 10s
     input_series:
@@ -450,7 +450,7 @@ tests:
             exp_annotations:
               summary: "Replica b of shop lags by 45 s"
               description: "A replica must apply its backlog before it is promoted, so lag prolongs a failover. Check its load and its long-running transactions."
-              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#replication_lag_high"
+              runbook_url: "http://m1:7301/docs/reference/problem-codes.md#replication_lag_high"
   - name: ArbiterReplicationLagHigh is quiet
     interval: 10s
     input_series:
@@ -472,7 +472,7 @@ tests:
             exp_annotations:
               summary: "Member b of shop reports DISK_FULL"
               description: "Run 'hactl status' for the message and 'hactl explain DISK_FULL' for the fix."
-              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#troubleshooting"
+              runbook_url: "http://m1:7301/docs/reference/problem-codes.md#disk_full"
   - name: ArbiterAgentProblems is quiet
     interval: 10s
     input_series:
@@ -497,12 +497,12 @@ tests:
             exp_annotations:
               summary: "Critical problem PRIMARY_ROLLED_BACK in shop"
               description: "Run 'hactl status' for the message and 'hactl explain PRIMARY_ROLLED_BACK' for the fix."
-              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#troubleshooting"
+              runbook_url: "http://m1:7301/docs/reference/problem-codes.md#primary_rolled_back"
           - exp_labels: {code: "ENDPOINT_NO_LEADER", severity: "critical"}
             exp_annotations:
               summary: "Critical problem ENDPOINT_NO_LEADER"
               description: "Run 'hactl status' for the message and 'hactl explain ENDPOINT_NO_LEADER' for the fix."
-              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#troubleshooting"
+              runbook_url: "http://m1:7301/docs/reference/problem-codes.md#endpoint_no_leader"
   - name: ArbiterCriticalProblem is quiet
     interval: 10s
     input_series:
@@ -526,7 +526,7 @@ tests:
             exp_annotations:
               summary: "PEER_LEASE_DENIED in shop would make another failure worse"
               description: "Run 'hactl status' for the message and 'hactl explain PEER_LEASE_DENIED' for the fix."
-              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#troubleshooting"
+              runbook_url: "http://m1:7301/docs/reference/problem-codes.md#peer_lease_denied"
   - name: ArbiterAtRisk is quiet
     interval: 10s
     input_series:
@@ -574,7 +574,7 @@ tests:
             exp_annotations:
               summary: "Master m1 is rejecting heartbeats"
               description: "Two agents use the same member name, or a member's address has changed. 'hactl status' names the member."
-              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#duplicate_agent"
+              runbook_url: "http://m1:7301/docs/reference/problem-codes.md#duplicate_agent"
   - name: ArbiterHeartbeatsRejected is quiet
     interval: 10s
     input_series:
@@ -618,7 +618,7 @@ tests:
             exp_annotations:
               summary: "Master m1 cannot write its audit log"
               description: "The disk is full, or the file's permissions are wrong. The newest entries are retained, and written once the file is writable again. 'hactl status' names the file."
-              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#audit_log_unwritable"
+              runbook_url: "http://m1:7301/docs/reference/problem-codes.md#audit_log_unwritable"
   - name: ArbiterAuditFailing is quiet
     interval: 10s
     input_series:
@@ -641,7 +641,7 @@ tests:
             exp_annotations:
               summary: "Group shop would not survive the loss of a site"
               description: "Its policy says that it must. Run 'hactl why shop' for the site and the cause."
-              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#site_loss_not_survived"
+              runbook_url: "http://m1:7301/docs/reference/problem-codes.md#site_loss_not_survived"
   - name: ArbiterCannotSurviveSite is quiet
     interval: 10s
     input_series:
@@ -663,7 +663,7 @@ tests:
             exp_annotations:
               summary: "A master has missed its scheduled backup"
               description: "'hactl status' names the master and the cause."
-              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#backup_failed"
+              runbook_url: "http://m1:7301/docs/reference/problem-codes.md#backup_failed"
   - name: ArbiterBackupFailing is quiet
     interval: 10s
     input_series:
@@ -685,7 +685,7 @@ tests:
             exp_annotations:
               summary: "A scheduled report is not delivered"
               description: "'hactl status' names the server and its error. The leader keeps retrying."
-              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#report_delivery_failed"
+              runbook_url: "http://m1:7301/docs/reference/problem-codes.md#report_delivery_failed"
   - name: ArbiterReportFailing is quiet
     interval: 10s
     input_series:
@@ -707,7 +707,7 @@ tests:
             exp_annotations:
               summary: "A master cannot use a shared setting"
               description: "It may lack a DNS key or a hook, which the next switch needs. 'hactl status' names the master and the setting."
-              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#settings_not_applied"
+              runbook_url: "http://m1:7301/docs/reference/problem-codes.md#settings_not_applied"
   - name: ArbiterSettingsNotApplied is quiet
     interval: 10s
     input_series:
@@ -729,7 +729,7 @@ tests:
             exp_annotations:
               summary: "DNS records of shop are not up to date"
               description: "A DNS server returns outdated records, or none responds, so clients may not find the primary. 'hactl dns' names the server."
-              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#dns_pending"
+              runbook_url: "http://m1:7301/docs/reference/problem-codes.md#dns_pending"
   - name: ArbiterDnsPending is quiet
     interval: 10s
     input_series:
@@ -751,7 +751,7 @@ tests:
             exp_annotations:
               summary: "DNS server 10.0.0.53:53 is out of date"
               description: "It returns stale records for 3 group(s), or does not respond. 'hactl dns' lists the groups."
-              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#dns_pending"
+              runbook_url: "http://m1:7301/docs/reference/problem-codes.md#dns_pending"
   - name: ArbiterDnsServerBehind is quiet
     interval: 10s
     input_series:
@@ -797,7 +797,7 @@ tests:
             exp_annotations:
               summary: "Secondary 10.0.0.53:53 of db.test is out of date"
               description: "It has not acknowledged the latest zone change, so it may serve stale records."
-              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#dns_pending"
+              runbook_url: "http://m1:7301/docs/reference/problem-codes.md#dns_pending"
   - name: ArbiterDnsSecondaryBehind is quiet
     interval: 10s
     input_series:
@@ -841,7 +841,7 @@ tests:
             exp_annotations:
               summary: "Endpoint a of web is unhealthy"
               description: "Run 'hactl endpoint show web' for the reason."
-              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#endpoint_unhealthy"
+              runbook_url: "http://m1:7301/docs/reference/problem-codes.md#endpoint_unhealthy"
   - name: ArbiterEndpointUnhealthy is quiet
     interval: 10s
     input_series:
@@ -864,7 +864,7 @@ tests:
             exp_annotations:
               summary: "Endpoint group web has no healthy endpoint"
               description: "DNS keeps returning the endpoints that served last. Run 'hactl endpoint show web' for the reason."
-              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#endpoint_unhealthy"
+              runbook_url: "http://m1:7301/docs/reference/problem-codes.md#endpoint_unhealthy"
   - name: ArbiterNoHealthyEndpoint is quiet
     interval: 10s
     input_series:
@@ -887,7 +887,7 @@ tests:
             exp_annotations:
               summary: "The healthy endpoints of web have too little capacity"
               description: "Some clients are sent to other endpoints than usual, or the remaining endpoints are overloaded. Run 'hactl endpoint show web' for the traffic shares."
-              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#endpoint_capacity_exceeded"
+              runbook_url: "http://m1:7301/docs/reference/problem-codes.md#endpoint_capacity_exceeded"
   - name: ArbiterEndpointShareLimited is quiet
     interval: 10s
     input_series:

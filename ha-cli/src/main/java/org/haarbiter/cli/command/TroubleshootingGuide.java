@@ -9,9 +9,9 @@ import java.util.List;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 
-/** The problem code entries of {@code docs/how-to/troubleshooting.md}, which the build copies into this jar. Stateless. */
+/** The entries of {@code docs/reference/problem-codes.md}, which the build copies into this jar. Stateless. */
 final class TroubleshootingGuide {
-    private static final String RESOURCE = "/troubleshooting.md";
+    private static final String RESOURCE = "/problem-codes.md";
     private static final int COLUMNS = 80;
     private static final Pattern HEADING = Pattern.compile("(?m)^(##|###) (.+)$");
     private static final Pattern CODE = Pattern.compile("[A-Z][A-Z0-9_]+");

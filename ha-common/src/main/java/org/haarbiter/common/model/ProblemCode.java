@@ -3,7 +3,7 @@ package org.haarbiter.common.model;
 /**
  * The stable identifier of a kind of {@link Problem}. Programs, alerts and tests depend on the code, never on the message.
  *
- * <p>Each code has an entry in {@code docs/how-to/troubleshooting.md}, which defines it and which {@code hactl explain CODE} prints.
+ * <p>Each code has an entry in {@code docs/reference/problem-codes.md}, which defines it and which {@code hactl explain CODE} prints.
  */
 public enum ProblemCode {
     // Any engine

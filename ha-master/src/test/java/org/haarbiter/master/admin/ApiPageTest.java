@@ -144,7 +144,7 @@ class ApiPageTest {
             }
             out.append("\n### " + name + "\n\n" + summary(name) + "\n");
             if (name.equals("ProblemCode")) {
-                out.append("\nA string. [Troubleshooting](../how-to/troubleshooting.md) describes each code.\n");
+                out.append("\nA string. [Problem codes](problem-codes.md) describes each code.\n");
             } else if (entry.getValue().has("enum")) {
                 List<String> values = entry.getValue()
                         .path("enum")

@@ -31,7 +31,12 @@ class DocumentationPagesTest {
         List<String> paths = findAll("\"https?://\\$1([^\"]+)\"", rules);
         List<String> anchors = findAll("runbook_url: '.*arbiter:runbook:info.*#([^']+)'", rules);
         assertThat(paths).isNotEmpty();
-        assertThat(anchors).isNotEmpty().hasSameSizeAs(findAll("- alert: (\\w+)", rules));
+        List<String> codes = findAll("runbook_url: '.*arbiter:problem_codes:info.*#([^']+)'", rules);
+        assertThat(anchors.size() + codes.size()).isEqualTo(findAll("- alert: (\\w+)", rules).size());
+        assertThat(codes)
+                .filteredOn(code -> !code.equals("{{ $labels.code | toLower }}"))
+                .isNotEmpty()
+                .isSubsetOf(anchors("/docs/reference/problem-codes.md"));
         for (String path : paths) {
             assertThat(anchors(path)).containsAll(anchors);
         }
@@ -63,7 +68,7 @@ class DocumentationPagesTest {
 
     @Test
     void rendersTablesAndKeepsExternalLinks() {
-        assertThat(html("/docs/how-to/troubleshooting.md")).contains("<th>severity</th>");
+        assertThat(html("/docs/reference/problem-codes.md")).contains("<th>severity</th>");
         assertThat(html("/docs/how-to/migrate-from-orchestrator.md")).contains("<a href=\"https://");
     }
 
