@@ -220,7 +220,7 @@ ruleset s: Server do
     Stop(s); rep[s].kind := Exited; rep[s].beforeProbe := false; rep[s].acks := 0; rep[s].waiting := false; rep[s].acksDisabled := false;
   end;
 
-  -- The leader learns of it before it decides again. guarantees.md excludes the loss of a write's only copy, and of a candidate's.
+  -- The leader learns of it before it decides again. write-loss.md excludes the loss of a write's only copy, and of a candidate's.
   rule "crash with loss" DATA_LOSS & !lossHappened & !InCommit(s) & srv[s].has
       & (exists o: Server do o != s & srv[o].has end) & !(s = log.primary & srv[s].role != Primary) ==>
     Stop(s); lossHappened := true; srv[s].has := false; srv[s].incomplete := true;

@@ -788,7 +788,7 @@ final class InvariantChecker {
         DataLoss claim = history.claims.get(epoch);
         if (claim != null && !claim.mayLoseWrites()) {
             for (long transaction : history.termWrites) {
-                // guarantees.md excludes writes during a drift of the settings, and restores that no master can detect.
+                // write-loss.md excludes writes during a drift of the settings, and restores that no master can detect.
                 if (!server.contains(transaction)
                         && !history.ackedDuringDrift.contains(transaction)
                         && !history.unreported.contains(transaction)
@@ -1129,7 +1129,7 @@ final class InvariantChecker {
         for (SimServer server : simGroup.servers) {
             boolean replicating = group.members().containsKey(server.name)
                     && group.member(server.name).status() == MembershipStatus.IN_SYNC;
-            // guarantees.md: after a reuse of its GTIDs, a member "needs hactl rebuild" whatever its data is.
+            // design-notes.md: after a reuse of its GTIDs, a member needs a rebuild, whatever its data is.
             boolean needsRebuild = world.config.unattended() && group.reusedBeyond(server.name) != null;
             if (!replicating && !needsRebuild && server.firstMissingFrom(simGroup.server(group.primary())) == 0) {
                 return server.name + " does not replicate, although it has no errant transactions";

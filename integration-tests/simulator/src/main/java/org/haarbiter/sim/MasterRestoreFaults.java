@@ -11,7 +11,7 @@ import org.haarbiter.master.core.state.Group;
 /**
  * Restores all masters to an earlier prefix of their log, or wipes their state. Often the primary recorded in the
  * backup has since been replaced, and reconnects before the other members. The restore happens only if the agents'
- * persisted state makes it detectable (see docs/explanation/guarantees.md); otherwise the masters just restart. These
+ * persisted state makes it detectable (see docs/explanation/design-notes.md); otherwise the masters just restart. These
  * faults have their own random stream.
  */
 final class MasterRestoreFaults {

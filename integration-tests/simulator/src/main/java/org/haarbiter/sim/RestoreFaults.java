@@ -22,7 +22,7 @@ final class RestoreFaults {
     /**
      * The minimum remaining lease for wiping the state of a writable primary's agent. An agent without state starts
      * fencing 750 ms after startup, which is in time only if the lease was just renewed (see
-     * docs/explanation/guarantees.md). {@link SimAgent#leaseNanos} excludes the 250 ms reserved for fencing, so it is
+     * docs/explanation/design-notes.md). {@link SimAgent#leaseNanos} excludes the 250 ms reserved for fencing, so it is
      * at most 750 ms.
      */
     private static final long FRESH_LEASE_NANOS = 650_000_000;
@@ -115,7 +115,7 @@ final class RestoreFaults {
         boolean restartAll = random.percent(50);
         for (SimMaster master : world.masters) {
             // A master that last saw the server before the snapshot cannot detect the restore: see
-            // docs/explanation/guarantees.md.
+            // docs/explanation/design-notes.md.
             if (restartAll || !(provedByReplicas || hasReported(master, server, server, erased.get(0)))) {
                 faults.killMaster(master, random.millis(50, 400));
             }

@@ -376,7 +376,7 @@ public final class Simulation {
         }
     }
 
-    /** guarantees.md: a Redis primary "that restarts twice before a replica has resynced" is taken for a restored one. */
+    /** design-notes.md: a Redis primary "that restarts twice before a replica has resynced" is taken for a restored one. */
     private static boolean hasRestartedRedisPrimary(World world, SimGroup group) {
         Group committed = world.committed(group);
         return committed != null
@@ -390,7 +390,8 @@ public final class Simulation {
         SimGroup group = world.groups.get(random.nextInt(world.groups.size()));
         Group committed = Objects.requireNonNull(world.committed(group));
         if (committed.replicas().size() < 2) {
-            // The other members wait for a rebuild that guarantees.md leaves to an operator. Any other cause has failed
+            // The other members wait for a rebuild that design-notes.md leaves to an operator. Any other cause has
+            // failed
             // above.
             world.count("unattended-without-redundancy");
             return;
@@ -419,7 +420,7 @@ public final class Simulation {
         String primary = committed.primary();
         world.partition(primary::equals);
         int first = random.nextInt(world.masters.size());
-        // guarantees.md: an election counts towards a bounded group's lag limit.
+        // design-notes.md: an election counts towards a bounded group's lag limit.
         long maxLagMillis = committed.policy().maxLagMillis();
         boolean allowsElection = maxLagMillis == 0 || maxLagMillis >= LAG_LIMIT_WITH_ELECTION_MILLIS;
         for (int i = 0; allowsElection && i < world.masters.size() / 2; i++) {

@@ -10,8 +10,8 @@ import org.junit.jupiter.api.Test;
 class ExemptionTest {
     @Test
     void everyExemptionOfTheCheckerIsDocumented() throws IOException {
-        String guarantees = Files.readString(Path.of("../../docs/explanation/guarantees.md"))
+        String page = Files.readString(Path.of("../../docs/explanation/write-loss.md"))
                 .replaceAll("\\s+", " ");
-        assertThat(Exemption.values()).allMatch(exemption -> guarantees.contains(exemption.quote));
+        assertThat(Exemption.values()).allMatch(exemption -> page.contains(exemption.quote));
     }
 }

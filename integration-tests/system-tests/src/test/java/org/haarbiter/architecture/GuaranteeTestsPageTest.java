@@ -11,22 +11,23 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.haarbiter.testkit.Checkout;
 import org.haarbiter.testkit.cluster.FaultScenarios;
-import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** The page that lists each guarantee with its test is complete, and names only what exists. */
 class GuaranteeTestsPageTest {
     private static final String PAGE = "docs/reference/guarantee-tests.md";
 
-    @Test
-    void everySectionOfTheGuaranteesHasARow() throws IOException {
-        List<String> links = findAll("(?m)^## (?!Limitations)(.+)$", read("docs/explanation/guarantees.md")).stream()
+    @ParameterizedTest
+    @ValueSource(strings = {"guarantees.md", "design-notes.md"})
+    void everySectionOfTheGuaranteesHasARow(String page) throws IOException {
+        List<String> links = findAll("(?m)^## (?!Limitations)(.+)$", read("docs/explanation/" + page)).stream()
                 .map(heading -> heading.toLowerCase(Locale.ROOT)
                         .replaceAll("[^a-z0-9 -]", "")
                         .replace(' ', '-'))
                 .toList();
-        assertThat(findAll("guarantees\\.md#([\\w-]+)", read(PAGE))).containsAll(links);
+        assertThat(findAll(Pattern.quote(page) + "#([\\w-]+)", read(PAGE))).containsAll(links);
     }
 
     /** The last cell of each row. */

@@ -223,7 +223,7 @@ class RebuildIT {
             assertThat(missing)
                     .as("acknowledged writes that the new primary is missing")
                     .doesNotContainAnyElementsOf(beforeReset);
-            // A commit that was in progress during the reset can be in the deleted log, as guarantees.md says.
+            // A commit that was in progress during the reset can be in the deleted log, as design-notes.md says.
             assertThat(load.history().acks())
                     .filteredOn(ack -> missing.contains(ack.id()))
                     .filteredOn(ack -> ack.ackedNanos() < resetStart || ack.sentNanos() > resetEnd)

@@ -169,7 +169,7 @@ public final class ChaosMain implements Callable<Integer> {
 
     private int queryTimeoutSeconds() {
         // A shorter timeout can expire between the end of a host's pause and its fence; see "Query timeouts on MariaDB"
-        // in guarantees.md.
+        // in design-notes.md.
         int defaultSeconds = soakPauses == null ? 1 : 3;
         return givenQueryTimeoutSeconds == null ? defaultSeconds : givenQueryTimeoutSeconds;
     }
