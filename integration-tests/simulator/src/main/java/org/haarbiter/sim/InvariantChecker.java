@@ -60,14 +60,14 @@ final class InvariantChecker {
 
     static final String FALSE_CLAIM = "5 a switch admits its loss";
 
-    static final String RESTORED_PROMOTED = "25 a restored member erases no replica";
-    static final String CLONE_ACCEPTED = "26 a clone does not replace its original";
+    static final String RESTORED_PROMOTED = "17 a restored member erases no replica";
+    static final String CLONE_ACCEPTED = "18 a clone does not replace its original";
 
-    static final String WRITE_ERASED = "27 an automatic rebuild erases no acknowledged write";
-    static final String NEEDLESS_RESTART = "29 waiting commits cost only a replaced primary a restart";
-    static final String PAUSE_LOSES = "33 a short pause loses no write";
-    static final String NOT_MOST_ADVANCED = "36 a failover keeps what a sealed replica has";
-    static final String REBUILDS_LIMITED = "28 concurrent rebuilds are limited";
+    static final String WRITE_ERASED = "19 an automatic rebuild erases no acknowledged write";
+    static final String NEEDLESS_RESTART = "21 waiting commits cost only a replaced primary a restart";
+    static final String PAUSE_LOSES = "25 a short pause loses no write";
+    static final String NOT_MOST_ADVANCED = "28 a failover keeps what a sealed replica has";
+    static final String REBUILDS_LIMITED = "20 concurrent rebuilds are limited";
 
     private static final long REPLICA_WAIT_NANOS = 9_900_000_000L;
     private static final long SLOT_TIMEOUT_NANOS = 4_000_000_000L;
@@ -293,7 +293,7 @@ final class InvariantChecker {
             boolean compareState = !world.isLarge() || index % 100 == 0;
             if (position < 0 || (compareState && !states.get(position).equals(after))) {
                 throw violation(
-                        "9 masters apply the same log", master.name + " has a different state at index " + index);
+                        "7 masters apply the same log", master.name + " has a different state at index " + index);
             }
             return;
         }
@@ -627,7 +627,7 @@ final class InvariantChecker {
                 .count();
         if (limited && others >= world.ruleSettings.massFailure().maxConcurrent()) {
             throw violation(
-                    "11 concurrent switches are limited",
+                    "9 concurrent switches are limited",
                     "group " + started.group() + " starts a switch while " + others + " others are in progress");
         }
     }
@@ -668,7 +668,7 @@ final class InvariantChecker {
             }
         }
         throw violation(
-                "12 mass failures are confirmed",
+                "10 mass failures are confirmed",
                 leader.name + " treats " + target.primary() + " as unreachable, like " + (reportAges.size() - 1)
                         + " others, although every master in another site receives its heartbeats");
     }
@@ -737,7 +737,7 @@ final class InvariantChecker {
             long extra = replica.firstMissingFrom(server);
             if (extra != 0 && !replica.restarted) {
                 throw violation(
-                        "13 an empty restart erases no replica",
+                        "11 an empty restart erases no replica",
                         server.name + " was restarted and became writable at epoch " + epoch + " without "
                                 + SimServer.format(extra) + ", which its replica " + name + " has");
             }
@@ -889,7 +889,7 @@ final class InvariantChecker {
                 && report.instance().equals(server.instance())
                 && (!report.writable() || report.requiredAcks() < server.minRequiredAcks)) {
             throw violation(
-                    "18 reports reflect a promotion",
+                    "16 reports reflect a promotion",
                     server.name + " is writable with at least " + server.minRequiredAcks
                             + " required acks, but its agent reports writable=" + report.writable() + " with "
                             + report.requiredAcks());
@@ -997,7 +997,7 @@ final class InvariantChecker {
             // A switch of a lossless group needn't wait until the former primary's lease expires.
             if (epoch == otherEpoch || !history.losslessChoice) {
                 throw violation(
-                        "16 health checks show one primary",
+                        "14 health checks show one primary",
                         server.name + " (epoch " + epoch + ") and " + other.name + " (epoch " + otherEpoch
                                 + ") both pass the primary health check");
             }
@@ -1095,7 +1095,7 @@ final class InvariantChecker {
             history.reusedGtids = true;
         } else if (extra != 0 && source.isUp() && !(group.phase() instanceof Phase.Sealing)) {
             throw violation(
-                    "10 replicas do not diverge",
+                    "8 replicas do not diverge",
                     replica.name + " replicates from " + source.name + " and has " + SimServer.format(extra)
                             + ", which its source is missing");
         }

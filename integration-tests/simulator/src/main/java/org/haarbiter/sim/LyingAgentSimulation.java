@@ -25,12 +25,12 @@ import org.haarbiter.master.core.state.RebuildPolicy;
 
 /**
  * An attacker controls the agent of one replica of a healthy group, and has a join token for that group. Any field of
- * its heartbeats may be false, as may its responses to peer lease requests. Invariant 32: it does not become the primary, has no
+ * its heartbeats may be false, as may its responses to peer lease requests. Invariant 24: it does not become the primary, has no
  * other member fenced or erased, gets no new name into the group, and changes nothing in another group.
  */
 final class LyingAgentSimulation {
 
-    static final String INVARIANT = "32 a compromised replica gains nothing";
+    static final String INVARIANT = "24 a compromised replica gains nothing";
     private static final long SECOND = 1_000_000_000L;
     private static final List<String> ACCOMPLICES = List.of("x1", "x2");
 

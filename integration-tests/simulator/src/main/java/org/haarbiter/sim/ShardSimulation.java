@@ -16,12 +16,12 @@ import org.haarbiter.master.core.state.Phase;
  * Last, a primary restarts during a slot migration.
  */
 final class ShardSimulation {
-    static final String STALE_CLAIM = "30 a replaced Redis Cluster primary never regains its slots";
+    static final String STALE_CLAIM = "22 a replaced Redis Cluster primary never regains its slots";
 
-    static final String INTERFERENCE = "31 without leases, only an exited Redis Cluster primary is replaced by force";
+    static final String INTERFERENCE = "23 without leases, only an exited Redis Cluster primary is replaced by force";
 
     static final String RESHARDING =
-            "35 a Redis Cluster primary with an open slot is not replaced before the node timeout";
+            "27 a Redis Cluster primary with an open slot is not replaced before the node timeout";
 
     private static final long SECOND = 1_000_000_000L;
     private static final int FAULTS = 12;

@@ -63,7 +63,7 @@ final class SimDns {
         long previousEpoch = epoch(secondaryZone, group);
         if (latest.epoch() < previousEpoch) {
             throw world.invariants.violation(
-                    "8 DNS epochs are monotonic",
+                    "6 DNS epochs are monotonic",
                     group + " went from epoch " + previousEpoch + " to " + latest.epoch());
         }
         secondaryZone.put(group, latest);

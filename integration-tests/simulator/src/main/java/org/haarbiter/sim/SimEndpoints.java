@@ -220,7 +220,7 @@ final class SimEndpoints {
                                     .toList();
                     if (agreeing.size() <= world.masters.size() / 2) {
                         throw world.invariants.violation(
-                                "14 endpoint health needs a majority",
+                                "12 endpoint health needs a majority",
                                 leader.name + " marks " + endpoint + (verdict.healthy() ? " healthy" : " unhealthy")
                                         + ", but only " + agreeing + " of " + world.masters.size() + " masters"
                                         + " have recently observed that");
@@ -236,7 +236,7 @@ final class SimEndpoints {
         }
         if (group.served().isEmpty()) {
             throw world.invariants.violation(
-                    "15 eligible endpoints are served", "no endpoint is served out of " + group);
+                    "13 eligible endpoints are served", "no endpoint is served out of " + group);
         }
         long eligible = group.endpoints().values().stream()
                 .filter(CheckedEndpoint::isEligible)
@@ -244,7 +244,7 @@ final class SimEndpoints {
         long served = group.served().size();
         if (eligible < Math.max(1, group.minHealthy()) && served < eligible) {
             throw world.invariants.violation(
-                    "15 eligible endpoints are served", "not all eligible endpoints are served: " + group);
+                    "13 eligible endpoints are served", "not all eligible endpoints are served: " + group);
         }
     }
 

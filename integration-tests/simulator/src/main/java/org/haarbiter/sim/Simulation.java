@@ -594,7 +594,7 @@ public final class Simulation {
                     // Exception: the command that abandons a candidate that cannot become writable loses no data.
                     if (completeServer != null && !world.isBlockedBy(group, Rule.CANDIDATE_LOST)) {
                         throw new InvariantChecker.Violation(
-                                "17 no needless data-loss override",
+                                "15 no needless data-loss override",
                                 "an operator must accept data loss although " + completeServer
                                         + " is running and has every acknowledged write; " + world.explain(group.name));
                     }

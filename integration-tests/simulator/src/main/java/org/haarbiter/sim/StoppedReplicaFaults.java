@@ -9,7 +9,7 @@ import org.haarbiter.master.core.state.Member;
 
 /** Backups that stop replication, and start only what is still stopped when they end. These faults have their own random stream. */
 final class StoppedReplicaFaults {
-    static final String STOP_UNDONE = "34 an operator's stop lasts";
+    static final String STOP_UNDONE = "26 an operator's stop lasts";
 
     private static final long SETTLE_NANOS = 12_000_000_000L;
 

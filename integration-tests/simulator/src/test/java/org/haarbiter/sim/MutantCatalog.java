@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 final class MutantCatalog {
     private static final String SPLIT_BRAIN = "1 single writer";
     private static final String LOST_WRITE = "3 no acknowledged write is lost";
-    private static final String STALE_REPORT = "18 reports reflect a promotion";
+    private static final String STALE_REPORT = "16 reports reflect a promotion";
 
     private MutantCatalog() {}
 
