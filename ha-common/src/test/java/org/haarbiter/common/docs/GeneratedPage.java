@@ -32,13 +32,7 @@ public final class GeneratedPage {
         assertThat(text()).isEqualTo(expected);
     }
 
-    /** The first table under the heading (given as a full line), including its final line break. */
-    public String table(String heading) throws IOException {
-        String text = text();
-        return text.substring(tableStart(text, heading), tableEnd(text, heading));
-    }
-
-    /** Fails if the first table under the heading differs. The rest of the page is handwritten. */
+    /** Fails if the first table under the heading (given as a full line) differs. The rest of the page is handwritten. */
     public void checkTable(String heading, String expected) throws IOException {
         String text = text();
         check(text.substring(0, tableStart(text, heading)) + expected + text.substring(tableEnd(text, heading)));

@@ -20,11 +20,12 @@ import org.haarbiter.common.tls.TlsSettings;
 
 /**
  * Generates the tables of the configuration reference. A key's path, allowed values and default come from the code. Its
- * description is edited in the page's last column, and is preserved.
+ * description and its place among the topics are edited in the page, and are preserved. A new key is added to the last
+ * table of its file.
  */
 public final class SettingsPage {
     private static final GeneratedPage PAGE = new GeneratedPage("reference/configuration.md");
-    private static final Pattern ROW = Pattern.compile("(?m)^\\| `([^`]+)`.* \\| (.*) \\|$");
+    private static final Pattern ROW = Pattern.compile("(?m)^\\| `([^`]+)`.* \\| (.*) \\|\\n");
     private static final Pattern LINE = Pattern.compile("(?m)^[# ]*([a-z]+(?:-[a-z]+)*):(?: |$)");
     private static final Pattern NUMBER = Pattern.compile("-?[0-9]+( to -?[0-9]+| or more)?");
     private static final Map<String, String> UNITS =
@@ -38,33 +39,43 @@ public final class SettingsPage {
 
     private SettingsPage() {}
 
-    /** Fails if the table under the heading differs from this reader's keys, or if a key has no description. */
+    /** Fails if the tables under the heading differ from this reader's keys, or if a key has no description. */
     public static void check(String heading, Function<SettingsSection, ?> reader) throws IOException {
         TreeMap<String, SettingsKeyScanner.Key> keys = SettingsKeyScanner.of(reader);
         if (reader != COMMON) {
             keys.entrySet().removeAll(SettingsKeyScanner.of(COMMON).entrySet());
         }
-        TreeMap<String, String> descriptions = new TreeMap<>();
-        Matcher row = ROW.matcher(PAGE.table(heading));
+        String page = PAGE.text();
+        int start = page.indexOf("\n" + heading + "\n");
+        assertThat(start).as("the heading '%s'", heading).isNotNegative();
+        int next = page.indexOf("\n## ", start + 1);
+        Matcher row = ROW.matcher(page).region(start, next < 0 ? page.length() : next);
+        StringBuilder expected = new StringBuilder();
+        int copied = 0;
         while (row.find()) {
-            descriptions.put(row.group(1), row.group(2));
+            expected.append(page, copied, row.start());
+            copied = row.end();
+            SettingsKeyScanner.Key key = keys.remove(row.group(1));
+            if (key != null) {
+                expected.append(row(row.group(1), key, row.group(2)));
+            }
         }
-        StringBuilder table =
-                new StringBuilder("| key | allowed values | default | description |\n| --- | --- | --- | --- |\n");
-        keys.forEach((name, key) -> table.append("| `")
-                .append(name)
-                .append(key.onlyWith().isEmpty() ? "`" : "` (" + String.join(", ", key.onlyWith()) + ")")
-                .append(" | ")
-                .append(withUnit(name, key.expected()))
-                .append(" | ")
-                .append(withUnit(name, key.defaultValue()))
-                .append(" | ")
-                .append(descriptions.getOrDefault(name, "?"))
-                .append(" |\n"));
-        PAGE.checkTable(heading, table.toString());
-        assertThat(keys.keySet())
-                .as("every key needs a description: replace its '?' in docs/reference/configuration.md")
-                .allMatch(name -> descriptions.getOrDefault(name, "?").length() > 1);
+        assertThat(copied).as("a table under '%s'", heading).isPositive();
+        keys.forEach((name, key) -> expected.append(row(name, key, "?")));
+        PAGE.check(expected.append(page, copied, page.length()).toString());
+        assertThat(ROW.matcher(PAGE.text()).results().filter(result -> result.group(2).length() <= 1).map(result -> result.group(1)))
+                .as("keys without a description: in docs/reference/configuration.md, replace the '?' and move the row to its topic")
+                .isEmpty();
+    }
+
+    private static String row(String name, SettingsKeyScanner.Key key, String description) {
+        return "| `%s`%s | %s | %s | %s |\n"
+                .formatted(
+                        name,
+                        key.onlyWith().isEmpty() ? "" : " (" + String.join(", ", key.onlyWith()) + ")",
+                        withUnit(name, key.expected()),
+                        withUnit(name, key.defaultValue()),
+                        description);
     }
 
     /** Every segment of every documented key path. */
