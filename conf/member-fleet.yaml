@@ -1,4 +1,4 @@
-# The member service with 1,000 groups in two data centres: member --config member-fleet.yaml serve (docs/how-to/member-service-deploy.md)
+# The member service with 1,000 groups in two data centres: member --config member-fleet.yaml serve (docs/member-service/deploy.md)
 
 listen: "10.0.1.80:8080"
 tls: {certificate: member.crt, key: member.key, ca: member-ca.crt}   # HTTPS, which protects the callers' tokens
@@ -46,7 +46,7 @@ audit:
   threads: 4                        # shards that each instance audits at a time
   rows-per-second: 20000            # the limit of each instance
 
-# Requests per second on each instance. SIGHUP reloads both sections (docs/how-to/member-service-rate-limits.md).
+# Requests per second on each instance. SIGHUP reloads both sections (docs/member-service/rate-limits.md).
 rate-limits: {total: 20000, per-subject: 20, anonymous: 0} # all callers; one caller on one member or account; without a token
 callers:                            # each sends 'Authorization: Bearer TOKEN'
   orders: {token-file: orders.token, rate: 15000, reserved: 10000}   # no other caller can use the reserved share of the total

@@ -1,4 +1,4 @@
-# The member service during a migration from PostgreSQL; see docs/how-to/member-service-migration.md.
+# The member service during a migration from PostgreSQL; see docs/member-service/migration.md.
 # Add the section 'migration' to your own settings. member-migration.sql prepares the legacy database.
 listen: "127.0.0.1:8080"
 credentials-file: member-credentials.yaml

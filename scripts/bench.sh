@@ -110,7 +110,7 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
   dns-propagation
              Commits N changes (default 200) to a zone that three masters serve. Prints how long each DNS server lags behind the
              first: the masters' embedded servers, and a BIND secondary.
-  member     Kills the primary under the member service (docs/explanation/member-service.md) N times (default 1; later runs are warm).
+  member     Kills the primary under the member service (docs/member-service/design.md) N times (default 1; later runs are warm).
              Compares its clients' outage with that of plain clients, the cost of a binding and a read with a plain insert and select,
              and the latency with few and with many shards. It first measures the lookups, reads and bindings per second of service
              CPU time, with --beside also for another built checkout.

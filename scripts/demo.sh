@@ -20,13 +20,13 @@ usage: scripts/demo.sh [--engine mysql|mariadb|redis|elasticsearch] [--fault kil
                      Redis acknowledges unreplicated writes, which a failover can lose.
   --json             Print a JSON object as the last line: the conditions, outage_ms, phases_ms, acked, lost, two_writers_ms.
   --workload member  Run the member service instead of a plain client, with a cache in each of two sites, two search clusters
-                     and RocketMQ (docs/tutorials/member-service.md). At the end, its clients' ledger is compared with all
+                     and RocketMQ (docs/member-service/tutorial.md). At the end, its clients' ledger is compared with all
                      servers. Adds the faults redis, broker and elasticsearch, which kill the active server of that kind,
                      and site, which runs the service in two data centres and isolates one (needs root).
   --light            With --workload member: one MySQL group, without caches, search or brokers. For kill, hang and partition.
   --workload migration
                      Migrate 20,000 members from PostgreSQL under load and faults, and check both databases
-                     (docs/how-to/member-service-migration.md).
+                     (docs/member-service/migration.md).
   --keep             Leave everything running until Ctrl-C, so that you can try hactl.
 
 The demo uses the default timing profile, but no cooldown between failovers, so that you can fail one primary after another.

@@ -1,11 +1,11 @@
-# Alerts of the member service (docs/reference/member-service-metrics.md). Load rules.yml too: it provides the runbooks' address.
+# Alerts of the member service (docs/member-service/metrics.md). Load rules.yml too: it provides the runbooks' address.
 # member-rules_test.yml tests each alert:
 #   promtool test rules member-rules_test.yml
 groups:
   - name: member-service
     rules:
       - record: member:runbook:info
-        expr: label_replace(arbiter:runbook:info, "url", "$1/reference/member-service-metrics.$2", "url", "(.+)/how-to/troubleshooting[.](.+)")
+        expr: label_replace(arbiter:runbook:info, "url", "$1/member-service/metrics.$2", "url", "(.+)/how-to/troubleshooting[.](.+)")
       - alert: MemberServiceInstanceDown
         expr: up{job=~"member-serve|member-consume|member-nginx"} == 0
         for: 1m

@@ -15,7 +15,7 @@ tests:
             exp_annotations:
               summary: "member-serve at a is unreachable"
               description: "Prometheus cannot scrape the process. Check its journal; exit code 2 means invalid settings or an unexpected schema."
-              runbook_url: "http://m1:7301/docs/reference/member-service-metrics.md#memberserviceinstancedown"
+              runbook_url: "http://m1:7301/docs/member-service/metrics.md#memberserviceinstancedown"
   - name: MemberServiceInstanceDown is quiet
     interval: 1m
     input_series:
@@ -37,7 +37,7 @@ tests:
             exp_annotations:
               summary: "Instance a is not ready"
               description: "The instance cannot use any database group. 'GET /readyz' gives the reason; check its network, DNS and credentials."
-              runbook_url: "http://m1:7301/docs/reference/member-service-metrics.md#memberserviceinstancenotready"
+              runbook_url: "http://m1:7301/docs/member-service/metrics.md#memberserviceinstancenotready"
   - name: MemberServiceInstanceNotReady is quiet
     interval: 1m
     input_series:
@@ -62,7 +62,7 @@ tests:
             exp_annotations:
               summary: "More than 1 % of the member service's requests fail"
               description: "A dependency is unavailable or overloaded. The service's log names it; run 'hactl status'."
-              runbook_url: "http://m1:7301/docs/reference/member-service-metrics.md#memberserviceerrorratehigh"
+              runbook_url: "http://m1:7301/docs/member-service/metrics.md#memberserviceerrorratehigh"
   - name: MemberServiceErrorRateHigh is quiet
     interval: 1m
     input_series:
@@ -87,7 +87,7 @@ tests:
             exp_annotations:
               summary: "The total limit rejects requests of orders"
               description: "Run 'member traffic'. Then fix the caller, or raise the limit and reload the service."
-              runbook_url: "http://m1:7301/docs/reference/member-service-metrics.md#memberservicecallerratelimited"
+              runbook_url: "http://m1:7301/docs/member-service/metrics.md#memberservicecallerratelimited"
   - name: MemberServiceCallerRateLimited is quiet
     interval: 1m
     input_series:
@@ -109,7 +109,7 @@ tests:
             exp_annotations:
               summary: "Traffic from other data centres has reached the limit of a"
               description: "If the other centre's service is down, raise the rate in nginx. Otherwise find the clients that do not use their own centre."
-              runbook_url: "http://m1:7301/docs/reference/member-service-metrics.md#memberservicecrosscentrelimitreached"
+              runbook_url: "http://m1:7301/docs/member-service/metrics.md#memberservicecrosscentrelimitreached"
   - name: MemberServiceCrossCentreLimitReached is quiet
     interval: 1m
     input_series:
@@ -131,7 +131,7 @@ tests:
             exp_annotations:
               summary: "Instance a rejected its changed settings"
               description: "The previous rules stay in effect, but a restart would fail. Run 'member check', fix the file and reload again."
-              runbook_url: "http://m1:7301/docs/reference/member-service-metrics.md#memberservicereloadfailed"
+              runbook_url: "http://m1:7301/docs/member-service/metrics.md#memberservicereloadfailed"
   - name: MemberServiceReloadFailed is quiet
     interval: 1m
     input_series:
@@ -156,7 +156,7 @@ tests:
             exp_annotations:
               summary: "The circuit breaker of group a is open and rejects calls"
               description: "The dependency fails or is slow. Reads use the next source, and changes wait in the outbox. Run 'hactl status' and check the dependency's load."
-              runbook_url: "http://m1:7301/docs/reference/member-service-metrics.md#memberservicebreakeropen"
+              runbook_url: "http://m1:7301/docs/member-service/metrics.md#memberservicebreakeropen"
   - name: MemberServiceBreakerOpen is quiet
     interval: 1m
     input_series:
@@ -181,7 +181,7 @@ tests:
             exp_annotations:
               summary: "Reads exceed the normal staleness bound"
               description: "A group is down or slow. Its reads fail once the data is older than 'reads.outage-staleness-millis'. Run 'hactl status'."
-              runbook_url: "http://m1:7301/docs/reference/member-service-metrics.md#memberservicereadsdegraded"
+              runbook_url: "http://m1:7301/docs/member-service/metrics.md#memberservicereadsdegraded"
   - name: MemberServiceReadsDegraded is quiet
     interval: 1m
     input_series:
@@ -206,7 +206,7 @@ tests:
             exp_annotations:
               summary: "The cache answers less than half of the reads of a"
               description: "The databases take the other reads. Check the cache's memory and evictions, and whether callers demand the primary."
-              runbook_url: "http://m1:7301/docs/reference/member-service-metrics.md#memberservicecachehitratelow"
+              runbook_url: "http://m1:7301/docs/member-service/metrics.md#memberservicecachehitratelow"
   - name: MemberServiceCacheHitRateLow is quiet
     interval: 1m
     input_series:
@@ -232,7 +232,7 @@ tests:
             exp_annotations:
               summary: "More than 20 % of the reads of a go to another data centre"
               description: "Check the local cache and replicas, the traffic classes, and 'reads.local-networks'."
-              runbook_url: "http://m1:7301/docs/reference/member-service-metrics.md#memberserviceremotereadshigh"
+              runbook_url: "http://m1:7301/docs/member-service/metrics.md#memberserviceremotereadshigh"
   - name: MemberServiceRemoteReadsHigh is quiet
     interval: 1m
     input_series:
@@ -255,7 +255,7 @@ tests:
             exp_annotations:
               summary: "cache-north is stale for at least one shard"
               description: "Redis is unreachable or rejects writes, or a group is down. Run 'hactl status' and check the cache's memory."
-              runbook_url: "http://m1:7301/docs/reference/member-service-metrics.md#memberservicecachestale"
+              runbook_url: "http://m1:7301/docs/member-service/metrics.md#memberservicecachestale"
   - name: MemberServiceCacheStale is quiet
     interval: 1m
     input_series:
@@ -277,7 +277,7 @@ tests:
             exp_annotations:
               summary: "More than 50,000 changes wait for stream"
               description: "The outbox uses disk space on the shards until the sink catches up. This is expected while a migration copies members."
-              runbook_url: "http://m1:7301/docs/reference/member-service-metrics.md#memberserviceoutboxlarge"
+              runbook_url: "http://m1:7301/docs/member-service/metrics.md#memberserviceoutboxlarge"
   - name: MemberServiceOutboxLarge is quiet
     interval: 1m
     input_series:
@@ -299,7 +299,7 @@ tests:
             exp_annotations:
               summary: "A change has waited more than 2 minutes for stream"
               description: "The sink is down or too slow; the service's log gives the error. Delivery resumes automatically."
-              runbook_url: "http://m1:7301/docs/reference/member-service-metrics.md#memberserviceoutboxdelayed"
+              runbook_url: "http://m1:7301/docs/member-service/metrics.md#memberserviceoutboxdelayed"
   - name: MemberServiceOutboxDelayed is quiet
     interval: 1m
     input_series:
@@ -321,7 +321,7 @@ tests:
             exp_annotations:
               summary: "search-north is more than a minute behind stream"
               description: "The store or the stream's brokers are down or too slow. Check the consumer's log."
-              runbook_url: "http://m1:7301/docs/reference/member-service-metrics.md#memberserviceconsumerlaghigh"
+              runbook_url: "http://m1:7301/docs/member-service/metrics.md#memberserviceconsumerlaghigh"
   - name: MemberServiceConsumerLagHigh is quiet
     interval: 1m
     input_series:
@@ -343,7 +343,7 @@ tests:
             exp_annotations:
               summary: "search-north has been incomplete for 30 minutes"
               description: "A new or emptied store is filled from the shards. If the number of pending shards does not fall, check the store and the groups."
-              runbook_url: "http://m1:7301/docs/reference/member-service-metrics.md#memberservicebackfillpending"
+              runbook_url: "http://m1:7301/docs/member-service/metrics.md#memberservicebackfillpending"
   - name: MemberServiceBackfillPending is quiet
     interval: 1m
     input_series:
@@ -366,7 +366,7 @@ tests:
             exp_annotations:
               summary: "An account is bound to two members"
               description: "The audit has locked the account, so its user cannot log in. Run 'member audit', then 'member repair'."
-              runbook_url: "http://m1:7301/docs/reference/member-service-metrics.md#memberserviceduplicatebinding"
+              runbook_url: "http://m1:7301/docs/member-service/metrics.md#memberserviceduplicatebinding"
   - name: MemberServiceDuplicateBinding is quiet
     interval: 1m
     input_series:
@@ -390,7 +390,7 @@ tests:
             exp_annotations:
               summary: "The audit has findings of kind too-many-accounts"
               description: "Run 'member audit' to list them."
-              runbook_url: "http://m1:7301/docs/reference/member-service-metrics.md#memberserviceauditfindings"
+              runbook_url: "http://m1:7301/docs/member-service/metrics.md#memberserviceauditfindings"
   - name: MemberServiceAuditFindings is quiet
     interval: 1m
     input_series:
@@ -413,7 +413,7 @@ tests:
             exp_annotations:
               summary: "Some shards have had no complete audit for two intervals"
               description: "A group is unavailable, or the audit is throttled too much for the amount of data. Check the service's log."
-              runbook_url: "http://m1:7301/docs/reference/member-service-metrics.md#memberserviceauditoverdue"
+              runbook_url: "http://m1:7301/docs/member-service/metrics.md#memberserviceauditoverdue"
   - name: MemberServiceAuditOverdue is quiet
     interval: 1m
     input_series:
@@ -435,7 +435,7 @@ tests:
             exp_annotations:
               summary: "Instance a has stopped writes during a migration"
               description: "The instance cannot confirm the migration's state: the first group is unreachable, or 'member schema' has not run. Run 'member migrate status'."
-              runbook_url: "http://m1:7301/docs/reference/member-service-metrics.md#memberservicemigrationwritesstopped"
+              runbook_url: "http://m1:7301/docs/member-service/metrics.md#memberservicemigrationwritesstopped"
   - name: MemberServiceMigrationWritesStopped is quiet
     interval: 1m
     input_series:
@@ -457,7 +457,7 @@ tests:
             exp_annotations:
               summary: "Dual writes keep failing during a migration"
               description: "The changes are retried. The service's log gives the error, and 'member migrate status' the backlog."
-              runbook_url: "http://m1:7301/docs/reference/member-service-metrics.md#memberservicemigrationmirrorfailing"
+              runbook_url: "http://m1:7301/docs/member-service/metrics.md#memberservicemigrationmirrorfailing"
   - name: MemberServiceMigrationMirrorFailing is quiet
     interval: 1m
     input_series:
@@ -479,7 +479,7 @@ tests:
             exp_annotations:
               summary: "The shards and the legacy database returned different data"
               description: "Do not cut over. Run 'member migrate status' and check the service's log."
-              runbook_url: "http://m1:7301/docs/reference/member-service-metrics.md#memberservicemigrationmismatch"
+              runbook_url: "http://m1:7301/docs/member-service/metrics.md#memberservicemigrationmismatch"
   - name: MemberServiceMigrationMismatch is quiet
     interval: 1m
     input_series:

@@ -269,7 +269,7 @@ public final class MemberMain implements Runnable {
         return 0;
     }
 
-    @Command(description = "Serves requests until it is stopped (see docs/reference/member-service-api.md).")
+    @Command(description = "Serves requests until it is stopped (see docs/member-service/api.md).")
     int serve(
             @Option(
                             names = "--audit-interval",
@@ -394,7 +394,7 @@ public final class MemberMain implements Runnable {
     @Command(
             description =
                     "Applies the stream to each cache and search cluster until it is stopped."
-                            + " Requires no shards, so it can also apply documents from other producers (docs/how-to/elasticsearch-consumer.md).")
+                            + " Requires no shards, so it can also apply documents from other producers (docs/member-service/elasticsearch-consumer.md).")
     int consume(
             @Option(
                             names = "--only",

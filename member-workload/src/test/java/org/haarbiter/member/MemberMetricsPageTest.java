@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Test;
 
 /** Checks the metrics reference and the alert rules against the registered metrics. {@code -Ddocs.rewrite=true} updates the page. */
 class MemberMetricsPageTest {
-    private static final GeneratedPage PAGE = new GeneratedPage("reference/member-service-metrics.md");
+    private static final GeneratedPage PAGE = new GeneratedPage("member-service/metrics.md");
     private static final Path SOURCES = Path.of("src", "main", "java");
     private static final Path CONF = Path.of("..", "conf");
     private static final Map<String, MetricsPage.Row> METRICS = new TreeMap<>();

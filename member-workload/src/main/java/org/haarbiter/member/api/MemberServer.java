@@ -71,7 +71,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The service's HTTP API, documented in docs/reference/member-service-api.md. */
+/** The service's HTTP API, documented in docs/member-service/api.md. */
 public final class MemberServer implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(MemberServer.class);
     /** Enough request threads for one slow group, the unavailable groups, and all others. See {@link ShardStore}. */

@@ -1,4 +1,4 @@
-/** The live migration from a legacy database; see docs/explanation/member-service-migration.md. */
+/** The live migration from a legacy database; see docs/member-service/migration-design.md. */
 @NullMarked
 package org.haarbiter.member.migration;
 

@@ -239,10 +239,10 @@ class GettingStartedIT {
         assertThat(response.isSuccess()).as("%s", response).isTrue();
     }
 
-    /** The settings of docs/how-to/elasticsearch-consumer.md, without a password. */
+    /** The settings of docs/member-service/elasticsearch-consumer.md, without a password. */
     private static ChildProcess startConsumer(Path workDir, RocketMq brokers, List<ElasticsearchCluster> clusters)
             throws IOException {
-        String page = Files.readString(Checkout.root().resolve("docs/how-to/elasticsearch-consumer.md"));
+        String page = Files.readString(Checkout.root().resolve("docs/member-service/elasticsearch-consumer.md"));
         int start = page.indexOf("    stream: {name-servers: ");
         String settings = page.substring(start, page.indexOf("\n\n", start))
                 .replaceAll("(?m)^ {4}", "")
