@@ -22,7 +22,11 @@ export default {
     },
   },
   themeConfig: {
-    nav: [{ text: 'Documentation', link: '/docs/' }],
+    nav: [
+      { text: 'Documentation', link: '/docs/' },
+      { text: 'Troubleshooting', link: '/docs/how-to/troubleshooting' },
+      { text: 'Member service', link: '/docs/member-service/tutorial' },
+    ],
     sidebar,
     outline: [2, 3],
     search: { provider: 'local' },
