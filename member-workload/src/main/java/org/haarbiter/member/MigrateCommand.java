@@ -30,8 +30,7 @@ import picocli.CommandLine.ParentCommand;
 /** The command line of a migration. */
 @Command(
         name = "migrate",
-        description =
-                "Moves the members from a legacy database to the shards (see docs/member-service/migration.md).")
+        description = "Moves the members from a legacy database to the shards (see docs/member-service/migration.md).")
 final class MigrateCommand {
     /** A copy outlasts a failover, or a restart of the legacy database. */
     private static final int GRACE_MILLIS = 60_000;

@@ -63,8 +63,12 @@ public final class SettingsPage {
         assertThat(copied).as("a table under '%s'", heading).isPositive();
         keys.forEach((name, key) -> expected.append(row(name, key, "?")));
         PAGE.check(expected.append(page, copied, page.length()).toString());
-        assertThat(ROW.matcher(PAGE.text()).results().filter(result -> result.group(2).length() <= 1).map(result -> result.group(1)))
-                .as("keys without a description: in docs/reference/configuration.md, replace the '?' and move the row to its topic")
+        assertThat(ROW.matcher(PAGE.text())
+                        .results()
+                        .filter(result -> result.group(2).length() <= 1)
+                        .map(result -> result.group(1)))
+                .as(
+                        "keys without a description: in docs/reference/configuration.md, replace the '?' and move the row to its topic")
                 .isEmpty();
     }
 

@@ -32,7 +32,8 @@ class DocumentationPagesTest {
         List<String> anchors = findAll("runbook_url: '.*arbiter:runbook:info.*#([^']+)'", rules);
         assertThat(paths).isNotEmpty();
         List<String> codes = findAll("runbook_url: '.*arbiter:problem_codes:info.*#([^']+)'", rules);
-        assertThat(anchors.size() + codes.size()).isEqualTo(findAll("- alert: (\\w+)", rules).size());
+        assertThat(anchors.size() + codes.size())
+                .isEqualTo(findAll("- alert: (\\w+)", rules).size());
         assertThat(codes)
                 .filteredOn(code -> !code.equals("{{ $labels.code | toLower }}"))
                 .isNotEmpty()
