@@ -40,7 +40,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Runs one scenario file against one agent's core. Inputs and comments start in column 0; output is indented. Time is
- * simulated, and stops at each heartbeat and deadline. The verbs are in docs/contributing/development.md.
+ * simulated, and stops at each heartbeat and deadline. The verbs are in src/test/scenario-format.md.
  */
 final class AgentScenario {
     private static final long START_WALL_MILLIS = 1_000_000_000_000L;

@@ -85,7 +85,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Runs one scenario file against three masters that share a log. Inputs and comments start in column 0; outputs are
- * indented. Time is simulated, with a heartbeat every {@value #HEARTBEAT_MILLIS} ms. The verbs are listed in docs/contributing/development.md.
+ * indented. Time is simulated, with a heartbeat every {@value #HEARTBEAT_MILLIS} ms. The verbs are listed in src/test/scenario-format.md.
  */
 final class MasterScenario {
     static final int HEARTBEAT_MILLIS = 100;
