@@ -175,10 +175,17 @@ public record MasterSettings(
         // deleted.
         if (!settings.join
                 && !JraftNode.isInitialized(settings.storage.dataDirectory())
-                && settings.masters.containsKey(settings.name)) {
-            var unused = SharedSettings.read(root.section(INITIAL), settings);
+                && !settings.masters.isEmpty()) {
+            var unused = SharedSettings.read(root.section(INITIAL), settings.withListedName());
         }
         return settings;
+    }
+
+    /** A wrong name is an error of its own, which must not hide those of the initial settings. */
+    private MasterSettings withListedName() {
+        String listed = masters.containsKey(name) ? name : masters.firstKey();
+        return new MasterSettings(
+                clusterId, listed, masters, join, storage, timing, onQuorumLoss, security, files, initial, log);
     }
 
     /** Reads the file without validating the initial settings. */
