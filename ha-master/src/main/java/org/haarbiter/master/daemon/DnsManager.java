@@ -12,7 +12,6 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Predicate;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.CommandResult;
 import org.haarbiter.common.model.Problem;
@@ -49,7 +48,6 @@ final class DnsManager implements AutoCloseable {
     private static final long NEVER = Long.MIN_VALUE;
 
     private final @Nullable DnsProvider fixedProvider;
-    private final Predicate<String> isMasterDown;
     private final MasterLoop loop;
     private final JraftNode log;
     private final MasterMetrics metrics;
@@ -77,17 +75,14 @@ final class DnsManager implements AutoCloseable {
      * Creates a manager without a zone.
      *
      * @param fixedProvider replaces the provider of the settings; null for that one
-     * @param isMasterDown whether this master has no connection to the one with this name
      */
     DnsManager(
             @Nullable DnsProvider fixedProvider,
-            Predicate<String> isMasterDown,
             MasterLoop loop,
             JraftNode log,
             MasterMetrics metrics,
             CollectorRegistry registry) {
         this.fixedProvider = fixedProvider;
-        this.isMasterDown = isMasterDown;
         this.loop = loop;
         this.log = log;
         this.metrics = metrics;
@@ -137,9 +132,7 @@ final class DnsManager implements AutoCloseable {
                 settings,
                 settings.planner(),
                 new DnsPublisher(
-                        fixedProvider != null
-                                ? fixedProvider
-                                : embedded != null ? embedded.open(isMasterDown) : provider.open(),
+                        fixedProvider != null ? fixedProvider : provider.open(),
                         Duration.ofMillis(settings.timeoutMillis()),
                         settings.verifyIntervalMillis(),
                         this::onStatusChanged));

@@ -214,7 +214,7 @@ public final class MasterNode implements AutoCloseable {
         this.backups = new BackupScheduler(
                 settings.storage().backups(), () -> backup(false), metrics::setLastBackupTime, Ticker.SYSTEM);
         this.reports = new ReportScheduler(shared.current().reports(), capacity, new ReportContext());
-        this.dns = new DnsManager(dnsProvider, this::isDisconnected, loop, log, metrics, registry);
+        this.dns = new DnsManager(dnsProvider, loop, log, metrics, registry);
         dns.configure(shared.current().dns(), ClusterState.empty());
         this.endpointVotes = new EndpointVoteCollector(
                 settings.quorum(),
@@ -382,11 +382,6 @@ public final class MasterNode implements AutoCloseable {
         reports.setSettings(current.reports());
         dns.configure(current.dns(), state);
         metrics.updateEndpoints(state.endpoints(), current.sitesByRegion());
-    }
-
-    private boolean isDisconnected(String master) {
-        MasterAddresses addresses = settings.masters().get(master);
-        return !master.equals(settings.name()) && (addresses == null || !log.isConnected(addresses.raft()));
     }
 
     SharedSettingsTracker shared() {

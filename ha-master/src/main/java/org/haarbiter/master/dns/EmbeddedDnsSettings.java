@@ -4,7 +4,6 @@ import java.util.Collections;
 import java.util.List;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.haarbiter.common.model.HostPort;
@@ -144,16 +143,6 @@ public record EmbeddedDnsSettings(
 
     @Override
     public DnsProvider open() {
-        return open(master -> false);
-    }
-
-    /** As {@link #open()}, but a read-back does not wait for the server of a master that this predicate, given its name, says is down. */
-    public DnsProvider open(Predicate<String> isDown) {
-        return new EmbeddedDnsProvider(
-                zone,
-                servers(),
-                address -> masters.entrySet().stream()
-                        .anyMatch(master ->
-                                master.getValue().toString().equals(address) && isDown.test(master.getKey())));
+        return new EmbeddedDnsProvider(zone, servers());
     }
 }

@@ -3,7 +3,6 @@ package org.haarbiter.dns.server;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
-import java.util.function.Predicate;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.dns.DesiredRecords;
 import org.haarbiter.dns.DnsProvider;
@@ -22,7 +21,6 @@ public final class EmbeddedDnsProvider implements DnsProvider {
 
     private final String zone;
     private final List<HostPort> servers;
-    private final Predicate<String> isStopped;
     private final AuthoritativeServers authoritative;
 
     /**
@@ -30,13 +28,10 @@ public final class EmbeddedDnsProvider implements DnsProvider {
      *
      * @param zone such as {@code db.example.}
      * @param servers the address of every authoritative server of the zone
-     * @param isStopped whether the server with this address is known to be down by other means. If it does not respond either, it is left
-     *     out of a read-back
      * @throws IllegalArgumentException if the zone is not a valid domain name
      */
-    public EmbeddedDnsProvider(String zone, List<HostPort> servers, Predicate<String> isStopped) {
+    public EmbeddedDnsProvider(String zone, List<HostPort> servers) {
         this.zone = zone;
-        this.isStopped = isStopped;
         this.servers = List.copyOf(servers);
         try {
             this.authoritative =
@@ -60,11 +55,7 @@ public final class EmbeddedDnsProvider implements DnsProvider {
 
     @Override
     public List<List<VerificationResult>> readBack(List<DesiredRecords> desired, Duration timeout) {
-        List<List<VerificationResult>> all =
-                authoritative.readBack(desired, timeout, (server, epochName, published) -> {});
-        all.forEach(results -> results.removeIf(
-                result -> result.state() == VerificationResult.State.UNREACHABLE && isStopped.test(result.server())));
-        return all;
+        return authoritative.readBack(desired, timeout, (server, epochName, published) -> {});
     }
 
     @Override
