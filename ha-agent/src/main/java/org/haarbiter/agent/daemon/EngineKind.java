@@ -10,7 +10,7 @@ import org.haarbiter.agent.engine.redis.RedisClusterSettings;
 import org.haarbiter.agent.engine.redis.RedisSettings;
 import org.haarbiter.common.settings.SettingsSection;
 
-/** The values of the {@code engine} setting. No other class outside an engine's package refers to that engine. */
+/** The values of the {@code engine} setting. The daemon reaches an engine's package only through this type. */
 enum EngineKind {
     MYSQL,
     MARIADB,
