@@ -140,6 +140,10 @@ class PausesIT {
                         .network()
                         .dropUntilClosed(List.of(cluster.topology().node(primary.name())), replicas, true, 100);
                 try (partition) {
+                    // Not by pings: the agent looks once, and spares a session that is executing one.
+                    Path log = cluster.agents().configFile(primary.name()).resolveSibling("log");
+                    Polling.await("the agent closes idle sessions", TIMEOUT)
+                            .until(() -> Files.readString(log).contains(" idle sessions"));
                     Polling.await("the session is closed", TIMEOUT).until(() -> !isOpen(client));
                 }
             }
