@@ -231,7 +231,7 @@ final class AgentAdmission implements LinkServerListener, AutoCloseable {
                                 pending.size()
                                         + " agent(s) have joined with a fleet token, and are ignored until an admin accepts them, such as "
                                         + pending.get(0).label() + ".",
-                                "Review them with 'hactl member accept --all'. Revoke the certificates of any that you do not expect.")
+                                "Review them with 'hactl member accept --all --reason ...'. Revoke the certificates of any that you do not expect.")
                         .withCommand("member accept --all"));
     }
 
