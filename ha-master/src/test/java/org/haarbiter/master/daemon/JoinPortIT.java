@@ -58,6 +58,7 @@ import org.haarbiter.common.tls.TlsContext;
 import org.haarbiter.common.tls.TlsDirectory;
 import org.haarbiter.common.tls.TlsSettings;
 import org.haarbiter.master.codec.StateCodec;
+import org.haarbiter.master.core.commands.CommandTable;
 import org.haarbiter.master.core.enrollment.Enrollments;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.EnrollmentEntries;
@@ -113,7 +114,8 @@ class JoinPortIT {
     void fleetTokenGivesNoSecretUntilAnAdminAcceptsTheAgentAtItsHost() throws Exception {
         JoinToken fleet = master.token(group + "-*");
         String shard = group + "-1";
-        assertThatThrownBy(() -> master.token(group + "-*", "10.0.0.1"))
+        assertThatThrownBy(() -> CommandTable.checkArguments(new AdminCommand.CreateToken(
+                        "*", null, false, fleet.id(), fleet.hash(), List.of(host), null, 60_000, "alice", "test")))
                 .hasMessageContaining("omitted for a fleet token");
         assertThatThrownBy(() -> JoinClient.connect(master.join, fleet)).hasMessageContaining("name one with --group");
         assertThatThrownBy(() -> JoinClient.connect(master.join, fleet, group)).hasMessageContaining("not " + group);
