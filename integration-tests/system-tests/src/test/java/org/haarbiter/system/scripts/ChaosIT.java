@@ -31,9 +31,12 @@ class ChaosIT {
     private static final String ALL_ACKNOWLEDGE =
             "chaos.sh --engine mariadb --sites north,north,north --automatic-rebuilds";
 
-    /** The only replica with all acknowledged writes exits before the primary fails. Both stay down well beyond the wait for its lease. */
+    /**
+     * The only replica with all acknowledged writes exits before the primary fails. Its last report blocks even the mutant's failover, so it
+     * must restart, which replaces that report, long before the primary does.
+     */
     private static final String EXITED_REPLICA =
-            ALL_ACKNOWLEDGE + " --episode cut-members:replica2@0+7,kill:replica1@1.5+14,power-off:primary@3.5+12";
+            ALL_ACKNOWLEDGE + " --episode cut-members:replica2@0+7,kill:replica1@1.5+6,power-off:primary@3.5+20";
 
     /** The only replica that is left lacks acknowledged writes. */
     private static final String STALE_SURVIVOR =
