@@ -60,6 +60,22 @@ final class PreparationRunner implements AutoCloseable {
     /** The status of a task, and the server process that was running before it was read. */
     private record Result(PreparationTask task, String instance, PreparationStatus status) {}
 
+    /** The content of the file that records a restart in progress. */
+    record Restart(Purpose purpose, boolean resumeReplication) {
+        static Path file(Path stateDirectory) {
+            return stateDirectory.resolve("restart-in-progress");
+        }
+
+        static Restart read(Path file) throws IOException {
+            String[] fields = Files.readString(file).strip().split(" ", 2);
+            return new Restart(Purpose.valueOf(fields[0]), Boolean.parseBoolean(fields[1]));
+        }
+
+        void write(Path file) throws IOException {
+            DurableFiles.replace(file, purpose + " " + resumeReplication + "\n");
+        }
+    }
+
     private final Supplier<@Nullable ServerPreparer> preparers;
     private final Consumer<HostPort> reconnect;
     /** Exists during a restart. An agent that finds its server stopped gets no goal, so it must know that it has to start it. */
@@ -94,7 +110,7 @@ final class PreparationRunner implements AutoCloseable {
             Ticker ticker) {
         this.reconnect = reconnect;
         this.preparers = preparers;
-        this.restartFile = stateDirectory.resolve("restart-in-progress");
+        this.restartFile = Restart.file(stateDirectory);
         this.ticker = ticker;
         this.restartInterrupted = Files.exists(restartFile);
     }
@@ -260,17 +276,16 @@ final class PreparationRunner implements AutoCloseable {
         if (task.purpose() == Purpose.ADOPTION) {
             preparer.configure(Purpose.ADOPTION, CHANGE_TIMEOUT);
         }
-        boolean resumeReplication = role == TargetRole.OBSERVE;
-        DurableFiles.replace(restartFile, task.purpose() + " " + resumeReplication + "\n");
+        Restart restart = new Restart(task.purpose(), role == TargetRole.OBSERVE);
+        restart.write(restartFile);
         failedRestart = task;
-        restartAndForget(preparer, task.purpose(), resumeReplication);
+        restartAndForget(preparer, restart);
         failedRestart = null;
     }
 
-    private void restartAndForget(ServerPreparer preparer, Purpose purpose, boolean resumeReplication)
-            throws EngineException, IOException {
+    private void restartAndForget(ServerPreparer preparer, Restart restart) throws EngineException, IOException {
         try {
-            preparer.restart(purpose, resumeReplication, RESTART_TIMEOUT);
+            preparer.restart(restart.purpose(), restart.resumeReplication(), RESTART_TIMEOUT);
         } finally {
             if (!executor.isShutdown()) {
                 DurableFiles.delete(restartFile);
@@ -286,9 +301,9 @@ final class PreparationRunner implements AutoCloseable {
                 DurableFiles.delete(restartFile);
                 return;
             }
-            String[] fields = Files.readString(restartFile).strip().split(" ", 2);
+            Restart restart = Restart.read(restartFile);
             LOG.info("completing the restart that the previous agent began");
-            restartAndForget(preparer, Purpose.valueOf(fields[0]), Boolean.parseBoolean(fields[1]));
+            restartAndForget(preparer, restart);
         } catch (EngineException | IOException | RuntimeException e) {
             LOG.error(
                     "cannot complete the restart recorded in {}; start the server and its replication manually",

@@ -427,11 +427,11 @@ final class AgentJoin {
         return yaml(root) + "timing: " + enrollment.timingSection() + "\ntls: " + enrollment.tlsSection() + "\n";
     }
 
-    private static String yaml(Credentials credentials) {
+    static String yaml(Credentials credentials) {
         return yaml(new TreeMap<>(Map.of("user", credentials.user(), "password", credentials.password())));
     }
 
-    private static String yaml(Map<String, Object> values) {
+    static String yaml(Map<String, Object> values) {
         return new Dump(DumpSettings.builder()
                         .setDefaultFlowStyle(FlowStyle.BLOCK)
                         .setSplitLines(false)

@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.SortedMap;
 import java.util.TreeMap;
 import org.haarbiter.common.join.JoinClient;
 import org.haarbiter.common.join.JoinException;
@@ -32,8 +33,8 @@ import org.snakeyaml.engine.v2.api.LoadSettings;
  * server, and needs the masters only for a new certificate. It can be repeated after a failure.
  */
 final class AgentUpdate {
-    private static final String RELOAD = "reload";
-    private static final String RESTART = "restart";
+    static final String RELOAD = "reload";
+    static final String RESTART = "restart";
 
     private final AgentLayout layout;
     private final HostOptions options;
@@ -118,14 +119,19 @@ final class AgentUpdate {
     }
 
     private SettingsOverrides readSettings() throws IOException {
+        return new SettingsOverrides(
+                SettingsReader.literalFile(layout.settings()).document(), readReplaced(layout.replacedSettings()));
+    }
+
+    /** Reads {@link SettingsOverrides#replaced}; empty if the file does not exist. */
+    static SortedMap<String, String> readReplaced(Path file) throws IOException {
         TreeMap<String, String> replaced = new TreeMap<>();
-        if (Files.exists(layout.replacedSettings())
-                && new Load(LoadSettings.builder().build()).loadFromString(Files.readString(layout.replacedSettings()))
+        if (Files.exists(file)
+                && new Load(LoadSettings.builder().build()).loadFromString(Files.readString(file))
                         instanceof Map<?, ?> stored) {
             stored.forEach((key, value) -> replaced.put(String.valueOf(key), String.valueOf(value)));
         }
-        return new SettingsOverrides(
-                SettingsReader.literalFile(layout.settings()).document(), replaced);
+        return replaced;
     }
 
     private void requireUnchanged(String option, String current) throws JoinException {

@@ -1,5 +1,6 @@
 package org.haarbiter.agent.join;
 
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -23,7 +24,11 @@ record JoinedServer(
         List<String> configTarget) {
 
     static JoinedServer read(AgentLayout layout) {
-        return SettingsReader.file(layout.serverFile())
+        return read(layout.serverFile());
+    }
+
+    static JoinedServer read(Path file) {
+        return SettingsReader.file(file)
                 .read(root -> new JoinedServer(
                         root.string("engine"),
                         root.intAt("port", 1, 65_535),

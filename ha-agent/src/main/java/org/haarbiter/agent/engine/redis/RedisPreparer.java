@@ -49,7 +49,7 @@ final class RedisPreparer implements ServerPreparer {
             .toArray(String[]::new);
 
     /** Stored as "true" while the configuration file may have the lines of an adoption. */
-    private static final String INSTALLED_KEY = "configuration-installed";
+    static final String INSTALLED_KEY = "configuration-installed";
 
     private final RedisSettings settings;
     private final RedisConnections connections;

@@ -34,7 +34,7 @@ final class SentinelHandover {
     private static final Logger LOG = LoggerFactory.getLogger(SentinelHandover.class);
     private static final long REQUEST_NANOS = 3_000_000_000L;
     private static final long POLL_NANOS = 20_000_000;
-    private static final String PROGRESS_KEY = "sentinel-handover";
+    static final String PROGRESS_KEY = "sentinel-handover";
     private static final List<String> OPTIONS =
             List.of("quorum", "down-after-milliseconds", "failover-timeout", "parallel-syncs");
 
@@ -50,7 +50,7 @@ final class SentinelHandover {
     private static final String RELEASE_REMEDY = "Start that Sentinel. To release the group without its Sentinels, set"
             + " server.restore-sentinels: false for each agent of the group.";
 
-    private enum Progress {
+    enum Progress {
         NONE,
         SAVED,
         REMOVED,

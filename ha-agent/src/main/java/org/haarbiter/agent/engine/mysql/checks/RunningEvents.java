@@ -126,7 +126,7 @@ public final class RunningEvents {
     }
 
     /** Returns false if the server is read-only, so that its events say nothing. */
-    private boolean update(List<QueryResult> results, boolean fromSource) {
+    boolean update(List<QueryResult> results, boolean fromSource) {
         if (!results.get(0).text(0, 0).equals("0")) {
             return false;
         }

@@ -74,7 +74,7 @@ public final class BinlogTruncator implements LogTruncator {
     }
 
     /** What only the running primary can tell. */
-    private record Primary(
+    record Primary(
             long groupId, long epoch, Path logIndex, Path systemTablespace, Path tempTablespace, Path logBasename) {}
 
     /** Reads the marker of a previous agent, and changes nothing. */
@@ -160,7 +160,7 @@ public final class BinlogTruncator implements LogTruncator {
         return new EpochStamp(primary.groupId(), primary.epoch(), 0, 0, "");
     }
 
-    private Primary readPrimary() throws EngineException {
+    Primary readPrimary() throws EngineException {
         try {
             List<String> lines = Files.readAllLines(primaryFile);
             return new Primary(

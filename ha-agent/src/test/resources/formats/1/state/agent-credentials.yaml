@@ -1,0 +1,2 @@
+password: example
+user: ha_agent

@@ -1,0 +1,3 @@
+# Written by 'ha-agent join', and removed by 'ha-agent leave'.
+log.level: ''
+server.backup-port: '7404'
