@@ -45,7 +45,7 @@ final class EndpointFile {
         return SettingsReader.file(file).read(EndpointFile::from);
     }
 
-    private static EndpointGroupSpec from(SettingsSection root) {
+    static EndpointGroupSpec from(SettingsSection root) {
         TreeMap<String, EndpointGroupSpec.Endpoint> endpoints = new TreeMap<>();
         for (Map.Entry<String, SettingsSection> entry :
                 root.sectionMap("endpoints").entrySet()) {

@@ -36,7 +36,7 @@ class MasterSettingsPageTest {
     }
 
     /** Some ranges and defaults depend on the timing profile. */
-    private static SharedSettings shared(SettingsSection root) {
+    static SharedSettings shared(SettingsSection root) {
         return SharedSettings.read(
                 root,
                 new MasterSettings(
