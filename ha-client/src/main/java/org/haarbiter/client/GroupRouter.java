@@ -110,6 +110,15 @@ final class GroupRouter {
         }
     }
 
+    /** The master's earlier route is outdated, and the new one cannot be followed. So the master vouches for none until its next one. */
+    void onUnknownState(MasterLink link, String state) {
+        LOG.log(
+                Level.WARNING,
+                "Group " + group + " is in the state '" + state
+                        + "', which this ha-client does not know, so its connections are not routed meanwhile. Upgrade ha-client.");
+        update(() -> reports.remove(link));
+    }
+
     void onDisconnected(MasterLink link) {
         update(() -> reports.remove(link));
     }

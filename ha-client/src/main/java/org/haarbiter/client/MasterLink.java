@@ -15,7 +15,6 @@ import java.security.cert.Certificate;
 import java.security.cert.CertificateFactory;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
@@ -39,7 +38,11 @@ final class MasterLink implements Runnable {
     private static final int GROUPS_PER_COMMAND = 25;
 
     private static final int MAX_LINE_BYTES = 1_024;
-    private static final int MAX_FIELDS = 16;
+
+    /** Far more than this release's messages need, because later masters may add to them. A message then has at most 1 MB. */
+    private static final int MAX_FIELDS = 256;
+
+    private static final int MAX_FIELD_BYTES = 4_096;
 
     private final Endpoint master;
     private final ClientSettings settings;
@@ -144,14 +147,26 @@ final class MasterLink implements Runnable {
             } else if (message.size() >= 2 && message.get(0).equals("unmanaged")) {
                 watcher.onRoute(this, message.get(1), null);
             } else if (message.size() >= 7 && message.get(0).equals("route")) {
-                PrimaryRoute route = new PrimaryRoute(
-                        Long.parseLong(message.get(2)),
-                        PrimaryRoute.State.valueOf(message.get(3).toUpperCase(Locale.ROOT)),
-                        new Endpoint(message.get(4), Integer.parseInt(message.get(5))),
-                        message.get(6).equals("1"));
-                watcher.onRoute(this, message.get(1), route);
+                onRoute(message);
             }
         }
+    }
+
+    private void onRoute(List<String> message) {
+        PrimaryRoute.State state = PrimaryRoute.State.named(message.get(3));
+        if (state == null) {
+            watcher.onUnknownState(this, message.get(1), message.get(3));
+            return;
+        }
+        Endpoint primary = new Endpoint(message.get(4), Integer.parseInt(message.get(5)));
+        watcher.onRoute(
+                this,
+                message.get(1),
+                new PrimaryRoute(
+                        Long.parseLong(message.get(2)),
+                        state,
+                        primary,
+                        message.get(6).equals("1")));
     }
 
     /** Requests the routes of these groups, now and after each change. */
@@ -188,7 +203,7 @@ final class MasterLink implements Runnable {
         socket.getOutputStream().write(text.toString().getBytes(StandardCharsets.UTF_8));
     }
 
-    /** Reads a RESP array of strings, none of which has a line break. A status reply is an empty list. */
+    /** Reads a RESP array of strings. A status reply is an empty list. */
     private static List<String> read(InputStream input) throws IOException {
         String head = readLine(input);
         List<String> fields = new ArrayList<>();
@@ -200,10 +215,22 @@ final class MasterLink implements Runnable {
             throw new IOException("its response is '" + head + "'; haMasters must list the sentinel addresses");
         }
         while (fields.size() < count) {
-            readLine(input);
-            fields.add(readLine(input));
+            fields.add(readString(input));
         }
         return fields;
+    }
+
+    private static String readString(InputStream input) throws IOException {
+        String head = readLine(input);
+        int length = head.startsWith("$") ? Integer.parseInt(head.substring(1)) : -1;
+        if (length < 0 || length > MAX_FIELD_BYTES) {
+            throw new IOException("its response has the field '" + head + "', which is not a string of at most "
+                    + MAX_FIELD_BYTES + " bytes");
+        }
+        byte[] bytes = input.readNBytes(length);
+        // Also detects a string that was cut short.
+        readLine(input);
+        return new String(bytes, StandardCharsets.UTF_8);
     }
 
     private static String readLine(InputStream input) throws IOException {

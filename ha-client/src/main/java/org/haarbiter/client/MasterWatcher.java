@@ -93,6 +93,13 @@ final class MasterWatcher {
         }
     }
 
+    void onUnknownState(MasterLink link, String group, String state) {
+        GroupRouter router = routers.get(group);
+        if (router != null) {
+            router.onUnknownState(link, state);
+        }
+    }
+
     void onDisconnected(MasterLink link) {
         routers.values().forEach(router -> router.onDisconnected(link));
     }

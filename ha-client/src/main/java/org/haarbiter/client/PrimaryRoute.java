@@ -1,6 +1,7 @@
 package org.haarbiter.client;
 
 import java.util.Locale;
+import org.jspecify.annotations.Nullable;
 
 /** What a master has committed about a group's primary. Immutable. */
 final class PrimaryRoute {
@@ -12,7 +13,17 @@ final class PrimaryRoute {
         SEALING,
         /** The primary is about to become writable. It may not have applied all transactions yet. */
         PROMOTING,
-        STEADY
+        STEADY;
+
+        /** The state with this name in a message; null if a later release has added it. */
+        static @Nullable State named(String name) {
+            for (State state : values()) {
+                if (state.name().equalsIgnoreCase(name)) {
+                    return state;
+                }
+            }
+            return null;
+        }
     }
 
     final long epoch;

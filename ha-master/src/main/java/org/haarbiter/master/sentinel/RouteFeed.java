@@ -35,6 +35,9 @@ import org.slf4j.LoggerFactory;
  *                  quorum 0|1                 every second: whether this master's routes are current; the client answers with PING
  * </pre>
  *
+ * <p>Applications keep their client for years. It ignores other kinds of messages and further strings at the end of one, up to 256 strings
+ * of 4 KB. In a state that it does not know, it treats the group as if no master were reachable, so map a new phase to one of these.
+ *
  * <p>The decision thread only marks a group as changed, so its work does not depend on the number of clients. Everything else is confined
  * to the listener's thread.
  */

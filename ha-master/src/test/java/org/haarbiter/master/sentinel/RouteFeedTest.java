@@ -154,29 +154,35 @@ class RouteFeedTest {
     }
 
     private CompletableFuture<Void> startSwitch(boolean planned, int graceMillis) {
-        apply(
-                new SwitchEntries.SwitchStarted(
-                        "shop",
-                        1,
-                        Trigger.MANUAL,
-                        planned,
-                        "db2",
-                        null,
-                        false,
-                        0,
-                        false,
-                        "ann",
-                        "test",
-                        Detection.NONE,
-                        new TreeMap<>(),
-                        0),
-                graceMillis);
+        apply(switchStarted(1, planned), graceMillis);
         CompletableFuture<Void> drained = new CompletableFuture<>();
         feed.afterTransactionsEnd("shop", () -> drained.complete(null));
         return drained;
     }
 
+    static LogEntry switchStarted(long epoch, boolean planned) {
+        return new SwitchEntries.SwitchStarted(
+                "shop",
+                epoch,
+                Trigger.MANUAL,
+                planned,
+                "db2",
+                null,
+                false,
+                0,
+                false,
+                "ann",
+                "test",
+                Detection.NONE,
+                new TreeMap<>(),
+                0);
+    }
+
     private void adopt(String group) {
+        apply(adopted(group, Policy.LOSSLESS), 0);
+    }
+
+    static LogEntry adopted(String group, Policy policy) {
         TreeMap<String, Member> members = new TreeMap<>();
         for (int i = 1; i <= 2; i++) {
             HostPort address = new HostPort("10.0.0." + i, 3306);
@@ -184,22 +190,20 @@ class RouteFeedTest {
                     "db" + i, new Member("db" + i, "north", address, "id" + i, true, MembershipStatus.IN_SYNC, null));
         }
         var primary = new MemberEntries.GroupAdopted.InitialPrimary("db1", "1", 1, "", 0);
-        apply(
-                new MemberEntries.GroupAdopted(
-                        group,
-                        "mysql",
-                        ReplicationProtocol.MYSQL,
-                        Policy.LOSSLESS,
-                        primary,
-                        false,
-                        members,
-                        0,
-                        0,
-                        0,
-                        "",
-                        "ann",
-                        "test",
-                        0),
+        return new MemberEntries.GroupAdopted(
+                group,
+                "mysql",
+                ReplicationProtocol.MYSQL,
+                policy,
+                primary,
+                false,
+                members,
+                0,
+                0,
+                0,
+                "",
+                "ann",
+                "test",
                 0);
     }
 
