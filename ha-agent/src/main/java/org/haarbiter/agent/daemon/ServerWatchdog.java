@@ -185,7 +185,7 @@ final class ServerWatchdog {
         if (!hello.namespaces().equals(own.namespaces())) {
             return reject(connection, "runs in another pid or network namespace than the agent");
         }
-        if (!hello.settings().equals(own.settings())) {
+        if (!hello.hasSettingsOf(own)) {
             return reject(
                     connection,
                     "has other settings than the agent (group, member, address, timing, virtual-ips or server)");

@@ -2,6 +2,7 @@ package org.haarbiter.agent.daemon;
 
 import java.io.EOFException;
 import java.io.IOException;
+import java.net.InetAddress;
 import java.net.StandardProtocolFamily;
 import java.net.UnixDomainSocketAddress;
 import java.nio.ByteBuffer;
@@ -12,11 +13,13 @@ import java.nio.channels.SocketChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.agent.process.HostLock;
 import org.haarbiter.common.model.text.ErrorText;
+import org.haarbiter.common.os.BuildVersion;
 import org.haarbiter.common.settings.Timing;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -46,31 +49,45 @@ final class WatchdogConnection implements AutoCloseable {
      * An agent's first line.
      *
      * @param namespaces its pid and network namespaces; the pid and the locks have no meaning in others
-     * @param settings a digest of the settings that a fence depends on
+     * @param settings a digest of the member and its lease. It is the same in every release, because a watchdog may outlive its agent's upgrade
+     * @param build the release
+     * @param details a digest of all settings that a fence depends on, which is comparable only within a release
      */
-    record Hello(int pid, String namespaces, String settings) {
+    record Hello(int pid, String namespaces, String settings, String build, String details) {
         /** The line that this process would send. */
         static Hello of(AgentSettings settings) throws IOException {
-            String fenceSettings =
-                    RunningAgent.lockName(settings) + settings.timing() + settings.virtualIps() + settings.server();
+            Timing timing = settings.timing();
+            String member = RunningAgent.lockName(settings);
+            List<String> virtualIps = settings.virtualIps().stream()
+                    .map(InetAddress::getHostAddress)
+                    .toList();
             return new Hello(
                     (int) ProcessHandle.current().pid(),
                     Files.readSymbolicLink(Path.of("/proc/self/ns/pid")) + ","
                             + Files.readSymbolicLink(Path.of("/proc/self/ns/net")),
-                    UUID.nameUUIDFromBytes(fenceSettings.getBytes(StandardCharsets.UTF_8))
-                            .toString());
+                    digest(member + " " + timing.leaseMillis() + " " + virtualIps),
+                    BuildVersion.VERSION.replace(' ', '-'),
+                    digest(member + timing + settings.server()));
         }
 
-        /** Null if the line is something else. */
+        private static String digest(String text) {
+            return UUID.nameUUIDFromBytes(text.getBytes(StandardCharsets.UTF_8)).toString();
+        }
+
+        boolean hasSettingsOf(Hello other) {
+            return settings.equals(other.settings) && (!build.equals(other.build) || details.equals(other.details));
+        }
+
+        /** Null if the line is something else. A later release may append words. */
         static @Nullable Hello parse(String line) {
             String[] words = line.split(" ", -1);
-            return line.matches("agent [0-9]{1,9} \\S+ \\S+")
-                    ? new Hello(Integer.parseInt(words[1]), words[2], words[3])
+            return line.matches("agent [0-9]{1,9} \\S+ \\S+ \\S+ \\S.*")
+                    ? new Hello(Integer.parseInt(words[1]), words[2], words[3], words[4], words[5])
                     : null;
         }
 
         String line() {
-            return "agent " + pid + " " + namespaces + " " + settings;
+            return "agent " + pid + " " + namespaces + " " + settings + " " + build + " " + details;
         }
     }
 

@@ -106,13 +106,31 @@ class ServerWatchdogTest {
     private WatchdogConnection connect(String namespaces, AgentSettings used) throws IOException {
         Hello own = Hello.of(used);
         WatchdogConnection connection = WatchdogConnection.connect(WatchdogConnection.socket(settings));
-        connection.send(new Hello((int) agent.pid(), own.namespaces() + namespaces, own.settings()).line());
+        connection.send(
+                new Hello((int) agent.pid(), own.namespaces() + namespaces, own.settings(), own.build(), own.details())
+                        .line());
         return connection;
     }
 
     private static void ping(WatchdogConnection connection) throws IOException {
         connection.send(WatchdogConnection.PING);
         assertThat(connection.readLine(WAIT_MILLIS)).isEqualTo(WatchdogConnection.PING);
+    }
+
+    /** The digest and the words are those of format version 1, and must not change. */
+    @Test
+    void guardsAgentOfAnotherReleaseWithTheSameMemberAndLease() throws Exception {
+        Hello own = Hello.of(settings);
+        String start = "agent " + agent.pid() + " " + own.namespaces() + " ";
+        assertThat(own.settings()).isEqualTo("458d5bd2-6610-3251-b3a0-20f381715013");
+        assertThat(Objects.requireNonNull(Hello.parse(start + own.settings() + " " + own.build() + " other"))
+                        .hasSettingsOf(own))
+                .isFalse();
+        watchdog.start();
+        try (WatchdogConnection connection = WatchdogConnection.connect(WatchdogConnection.socket(settings))) {
+            connection.send(start + own.settings() + " 99.0.0 other added");
+            ping(connection);
+        }
     }
 
     @Test
