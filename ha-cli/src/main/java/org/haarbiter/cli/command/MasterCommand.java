@@ -16,12 +16,13 @@ import picocli.CommandLine.Parameters;
 
 @Command(
         name = "master",
-        description = "Lists, adds and removes masters; transfers leadership.",
+        description = "Lists, adds and removes masters; transfers leadership; ends an upgrade.",
         subcommands = {
             MasterCommand.ListAll.class,
             MasterCommand.Add.class,
             MasterCommand.Remove.class,
-            MasterCommand.TransferLeader.class
+            MasterCommand.TransferLeader.class,
+            MasterCommand.ActivateFormat.class
         })
 final class MasterCommand extends ParentCommand {
 
@@ -126,6 +127,30 @@ final class MasterCommand extends ParentCommand {
         int run(AdminClient client) throws CliException {
             checkReason();
             send(client, new AdminCommand.TransferLeader(resolveRaftAddress(client, master), user(), reason()));
+            return ExitCode.OK;
+        }
+    }
+
+    @Command(
+            name = "activate-format",
+            description = "Ends an upgrade by activating its format version. All masters and connected agents must"
+                    + " run the new release. Prompts for confirmation, because it rules out a rollback.")
+    static final class ActivateFormat extends MutatingCommand {
+        @Parameters(paramLabel = "VERSION", description = "The format version, which 'hactl status' names.")
+        private int version;
+
+        @Mixin
+        private Confirmation confirmation = new Confirmation();
+
+        @Override
+        int run(AdminClient client) throws CliException {
+            checkReason();
+            if (version < 1) {
+                throw new CliException(ExitCode.USAGE, "VERSION is " + version + " (must be 1 or more)");
+            }
+            confirmation.require(
+                    hactl(), "Afterwards, masters of an earlier format version cannot run.", String.valueOf(version));
+            send(client, new AdminCommand.ActivateFormat(version, user(), reason()));
             return ExitCode.OK;
         }
     }

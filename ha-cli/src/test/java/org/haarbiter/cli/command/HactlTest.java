@@ -993,6 +993,16 @@ class HactlTest {
     }
 
     @Test
+    void activatesFormatOnlyAfterConfirmation() {
+        assertThat(hactl("master", "activate-format", "2", REASON).err()).contains("cannot run", "--yes");
+        assertThat(hactl("master", "activate-format", "0", REASON, "--yes").err())
+                .contains("VERSION is 0");
+        assertThat(hactl("master", "activate-format", "2", REASON, "--yes").code())
+                .isZero();
+        assertThat(arbiter.lastMastersCommand).hasFieldOrPropertyWithValue("version", 2L);
+    }
+
+    @Test
     void addsAndRemovesMastersAndTransfersLeadership() {
         assertThat(hactl("master", "list").out()).containsPattern("m3 +unreachable +127.0.0.3:7100");
         assertThat(hactl("master", "add", "127.0.0.4:7100", REASON).code()).isZero();

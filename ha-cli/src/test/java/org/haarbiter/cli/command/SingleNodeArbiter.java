@@ -57,6 +57,7 @@ import org.haarbiter.common.model.TargetRole;
 import org.haarbiter.common.model.VirtualIpStatus;
 import org.haarbiter.common.model.WatchdogStatus;
 import org.haarbiter.common.model.position.ReplicationProtocol;
+import org.haarbiter.common.protocol.FormatVersion;
 import org.haarbiter.common.tls.TlsContext;
 import org.haarbiter.dns.VerificationResult;
 import org.haarbiter.master.admin.AdminBackend;
@@ -575,7 +576,12 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
         return respond(local, () -> {}, () -> {
             ClusterState state = arbiter.state();
             return Backup.of(
-                    "test", state.recentEvents().size(), 0, state.groups().size(), new StateCodec().state(state));
+                    FormatVersion.CURRENT,
+                    "test",
+                    state.recentEvents().size(),
+                    0,
+                    state.groups().size(),
+                    new StateCodec().state(state));
         });
     }
 
@@ -612,7 +618,9 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
         // Converging a large fleet before each of a thousand commands would take minutes.
         String targetGroup = request instanceof AdminCommand.ConfirmAddresses confirm ? confirm.group() : null;
         return respond(false, targetGroup == null ? this::converge : () -> sendHeartbeats(targetGroup), () -> {
-            if (request instanceof AdminCommand.MasterScoped || request instanceof AdminCommand.RepairDns) {
+            if (request instanceof AdminCommand.MasterScoped
+                    || request instanceof AdminCommand.ActivateFormat
+                    || request instanceof AdminCommand.RepairDns) {
                 lastMastersCommand = request;
                 return new CommandResult(true, AdminCommandBinder.action(request), 0, ++index);
             }

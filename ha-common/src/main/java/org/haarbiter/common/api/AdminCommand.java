@@ -414,6 +414,13 @@ public sealed interface AdminCommand {
     /** Transfers leadership to this master. */
     record TransferLeader(String member, String actor, String reason) implements MasterScoped {}
 
+    /**
+     * Ends an upgrade by activating its format version, which rules out a rollback. All masters and the connected agents must support it.
+     *
+     * @param version the format version of the installed release
+     */
+    record ActivateFormat(long version, String actor, String reason) implements AdminOnly {}
+
     /** A step of {@link RepairDns}, issued by the leader. The API does not accept these commands. */
     sealed interface Internal extends AdminCommand {}
 

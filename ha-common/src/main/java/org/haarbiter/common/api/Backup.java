@@ -23,12 +23,11 @@ import java.util.Set;
 import java.util.UUID;
 import java.util.zip.GZIPInputStream;
 import java.util.zip.GZIPOutputStream;
-import org.haarbiter.common.protocol.FormatVersion;
 
 /**
  * The state of an arbiter cluster at one log index. Its JSON is both the response to {@code GET /v1/backup} and a backup file.
  *
- * @param formatVersion the {@link FormatVersion} of the master that made the backup
+ * @param formatVersion the format version of the state
  * @param cluster the {@code cluster-id}
  * @param index the log index of the last change of the state; 0 for an empty state
  * @param timestampMillis when the backup was made, by the master's clock
@@ -39,8 +38,9 @@ import org.haarbiter.common.protocol.FormatVersion;
 public record Backup(
         int formatVersion, String cluster, long index, long timestampMillis, int groups, String state, String sha256) {
 
-    /** Creates a backup in the current format version from an encoded state. */
-    public static Backup of(String cluster, long index, long timestampMillis, int groups, byte[] state) {
+    /** Creates a backup from an encoded state. */
+    public static Backup of(
+            int formatVersion, String cluster, long index, long timestampMillis, int groups, byte[] state) {
         ByteArrayOutputStream compressed = new ByteArrayOutputStream();
         try (OutputStream out = new GZIPOutputStream(compressed)) {
             out.write(state);
@@ -48,8 +48,8 @@ public record Backup(
             throw new UncheckedIOException(e);
         }
         String text = Base64.getEncoder().encodeToString(compressed.toByteArray());
-        Backup unsigned = new Backup(FormatVersion.CURRENT, cluster, index, timestampMillis, groups, text, "");
-        return new Backup(FormatVersion.CURRENT, cluster, index, timestampMillis, groups, text, unsigned.checksum());
+        Backup unsigned = new Backup(formatVersion, cluster, index, timestampMillis, groups, text, "");
+        return new Backup(formatVersion, cluster, index, timestampMillis, groups, text, unsigned.checksum());
     }
 
     /**

@@ -186,18 +186,25 @@ public final class SettingsReader {
      *
      * @param settings has a default or a placeholder for each value that is malformed or out of range
      * @param errors each error as {@code KEY: VALUE (must be ...)}
+     * @param invalidKeys the known keys that have an error
      */
-    public record Checked<T>(T settings, List<String> errors) {}
+    public record Checked<T>(T settings, List<String> errors, List<String> invalidKeys) {}
 
     /** As {@link #read}, for a process that must continue whatever the settings are. */
     public <T> Checked<T> readLeniently(Function<SettingsSection, T> builder) {
-        T settings = build(builder);
+        List<String> invalidKeys = new ArrayList<>();
+        T settings = build(section -> {
+            T built = builder.apply(section);
+            errors.forEach(error -> invalidKeys.add(error.key()));
+            return built;
+        });
         return new Checked<>(
                 settings,
                 errors.stream()
                         .map(error -> error.key() + ": " + error.text())
                         .distinct()
-                        .toList());
+                        .toList(),
+                invalidKeys);
     }
 
     /** All settings, without validating their keys and values. */

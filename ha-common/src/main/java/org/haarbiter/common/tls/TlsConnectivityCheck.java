@@ -70,7 +70,7 @@ public final class TlsConnectivityCheck {
         }
     }
 
-    /** Returns null if the pong has this format version; otherwise the problem, which is {@code problemIfClosed} if the master sent nothing. */
+    /** Returns null if the pong has a compatible format version; otherwise the problem, which is {@code problemIfClosed} if the master sent nothing. */
     private static @Nullable Problem ping(Socket socket, HostPort master, Problem problemIfClosed) throws IOException {
         MessageEncoder.ping().writeDelimitedTo(socket.getOutputStream());
         socket.getOutputStream().flush();
@@ -81,12 +81,12 @@ public final class TlsConnectivityCheck {
         }
         int version =
                 LinkFrame.parseFrom(socket.getInputStream().readNBytes(length)).getFormatVersion();
-        return version == FormatVersion.CURRENT
+        return FormatVersion.isCompatiblePeer(version)
                 ? null
                 : Problem.critical(
                         ProblemCode.FORMAT_VERSION_MISMATCH,
                         FormatVersion.mismatch("Master " + master, version) + ".",
-                        "Install the same release on all masters and agents.");
+                        "Install the masters' release on this host.");
     }
 
     private static Problem linkDown(String message) {

@@ -27,6 +27,7 @@ public final class AgentConnection {
     private volatile InboundThrottle throttle;
     private volatile CertificateNames names = CertificateNames.NONE;
     private volatile boolean enrolled;
+    private volatile int formatVersion;
     private volatile @Nullable IdentityRules rules;
     private volatile @Nullable String verifiedHost;
 
@@ -47,6 +48,15 @@ public final class AgentConnection {
     /** Whether the agent's certificate is from the built-in CA. */
     public boolean isEnrolled() {
         return enrolled;
+    }
+
+    /** The format version of the agent's build; 0 before its first heartbeat. */
+    public int formatVersion() {
+        return formatVersion;
+    }
+
+    void setFormatVersion(int version) {
+        formatVersion = version;
     }
 
     /** The agent's address. */

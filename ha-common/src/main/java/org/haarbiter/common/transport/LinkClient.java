@@ -528,7 +528,7 @@ public final class LinkClient implements AutoCloseable {
 
         @Override
         protected void channelRead0(ChannelHandlerContext context, LinkFrame frame) throws WireException {
-            if (frame.getFormatVersion() != FormatVersion.CURRENT) {
+            if (!FormatVersion.isCompatiblePeer(frame.getFormatVersion())) {
                 versionMismatch = true;
                 throw new WireException(FormatVersion.peerMismatch("the other end", frame.getFormatVersion()));
             }

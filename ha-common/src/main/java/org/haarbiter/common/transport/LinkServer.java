@@ -360,7 +360,7 @@ public final class LinkServer implements AutoCloseable {
 
         @Override
         protected void channelRead0(ChannelHandlerContext context, LinkFrame frame) throws WireException {
-            if (frame.getFormatVersion() != FormatVersion.CURRENT) {
+            if (!FormatVersion.isCompatiblePeer(frame.getFormatVersion())) {
                 recordRejection(
                         ConnectionLimits.Reason.PROTOCOL,
                         FormatVersion.peerMismatch("the agent", frame.getFormatVersion()));
@@ -372,6 +372,7 @@ public final class LinkServer implements AutoCloseable {
             switch (frame.getBodyCase()) {
                 case HEARTBEAT -> {
                     batchEnd.onFullHeartbeat();
+                    agent.setFormatVersion(frame.getFormatVersion());
                     handleHeartbeat(context, decoder.heartbeat(frame.getHeartbeat()));
                 }
                 case DELTA_HEARTBEAT -> {

@@ -297,7 +297,7 @@ class LinkTest {
     }
 
     @ParameterizedTest
-    @ValueSource(ints = {FormatVersion.NONE, FormatVersion.CURRENT + 1})
+    @ValueSource(ints = {FormatVersion.NONE, FormatVersion.CURRENT + 2})
     void agentWithOtherFormatVersionIsIgnoredAndSentCurrentVersion(int version) throws Exception {
         try (LinkServer server = server(SHORT_TIMEOUTS);
                 Socket socket = new Socket(endpoint.host(), endpoint.port())) {
@@ -311,8 +311,18 @@ class LinkTest {
     }
 
     @Test
+    void agentOfNextFormatVersionIsAccepted() throws Exception {
+        try (LinkServer server = server(SHORT_TIMEOUTS);
+                Socket socket = new Socket(endpoint.host(), endpoint.port())) {
+            socket.getOutputStream()
+                    .write(delimited(withVersion(MessageEncoder.frame(heartbeat(1, "")), FormatVersion.CURRENT + 1)));
+            await("its heartbeat is received from " + server, () -> !master.heartbeats.isEmpty());
+        }
+    }
+
+    @Test
     void masterWithOtherFormatVersionIsIgnoredAndReported() throws Exception {
-        int version = FormatVersion.CURRENT + 1;
+        int version = FormatVersion.CURRENT + 2;
         try (ServerSocket other = new ServerSocket(endpoint.port(), 50, InetAddress.getByName(HOST));
                 LinkClient client = client();
                 Socket accepted = other.accept()) {
@@ -320,8 +330,8 @@ class LinkTest {
             await("the failure is reported", () -> client.failure() != null);
             assertThat(client.failure())
                     .isEqualTo("link to master " + endpoint + ": the other end has format version " + version
-                            + ", but this process requires format version " + FormatVersion.CURRENT
-                            + "; install the same release on all masters and agents");
+                            + ", but this build has format version " + FormatVersion.CURRENT
+                            + "; masters and agents may differ by only one (docs/how-to/install.md#upgrading)");
             assertThat(agent.responses).isEmpty();
             assertThat(agent.events).isEmpty();
         }
@@ -334,7 +344,7 @@ class LinkTest {
                     .isNull();
             assertThat(server.limits().rejections()).containsEntry("protocol", 0L);
         }
-        int version = FormatVersion.CURRENT + 1;
+        int version = FormatVersion.CURRENT + 2;
         try (ServerSocket other = new ServerSocket(endpoint.port(), 50, InetAddress.getByName(HOST))) {
             var problem = CompletableFuture.supplyAsync(
                     () -> String.valueOf(TlsConnectivityCheck.run(endpoint, null, "g", "m", 15_000)));

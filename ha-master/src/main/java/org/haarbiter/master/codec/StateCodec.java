@@ -1,17 +1,24 @@
 package org.haarbiter.master.codec;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonTypeInfo;
+import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.MapperFeature;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.SerializationFeature;
+import com.fasterxml.jackson.databind.introspect.Annotated;
+import com.fasterxml.jackson.databind.introspect.AnnotatedMember;
+import com.fasterxml.jackson.databind.introspect.JacksonAnnotationIntrospector;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import com.fasterxml.jackson.databind.jsontype.NamedType;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.Map;
+import org.haarbiter.common.model.AddedInFormat;
+import org.haarbiter.common.protocol.FormatVersion;
 import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.LogEntry;
@@ -20,12 +27,28 @@ import org.haarbiter.master.core.state.Setting;
 
 /**
  * Serializes log entries, snapshots and audit events as JSON. Kinds have explicit names, so that renaming a class keeps
- * old logs readable. Unknown and missing fields are errors. Thread-safe.
+ * old logs readable. Unknown and missing fields are errors, except that a field which is {@link AddedInFormat} is omitted while null. Thread-safe.
  */
 public final class StateCodec {
 
     @JsonTypeInfo(use = JsonTypeInfo.Id.NAME, property = "kind")
     private interface KindMixin {}
+
+    private static final class FormatIntrospector extends JacksonAnnotationIntrospector {
+        private static final long serialVersionUID = 1L;
+
+        @Override
+        public Boolean hasRequiredMarker(AnnotatedMember field) {
+            return !field.hasAnnotation(AddedInFormat.class);
+        }
+
+        @Override
+        public JsonInclude.Value findPropertyInclusion(Annotated element) {
+            return element instanceof AnnotatedMember && element.hasAnnotation(AddedInFormat.class)
+                    ? JsonInclude.Value.empty().withValueInclusion(JsonInclude.Include.NON_NULL)
+                    : super.findPropertyInclusion(element);
+        }
+    }
 
     private static final Map<String, Class<? extends Phase>> PHASES = Map.of(
             "steady", Phase.Steady.class,
@@ -53,7 +76,7 @@ public final class StateCodec {
         mapper = JsonMapper.builder()
                 .enable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
                 .enable(DeserializationFeature.FAIL_ON_NULL_FOR_PRIMITIVES)
-                .enable(DeserializationFeature.FAIL_ON_MISSING_CREATOR_PROPERTIES)
+                .annotationIntrospector(new FormatIntrospector())
                 .disable(SerializationFeature.FAIL_ON_EMPTY_BEANS)
                 // Only record components are state; a predicate such as isEligible() is derived.
                 .disable(MapperFeature.AUTO_DETECT_IS_GETTERS)
@@ -103,7 +126,31 @@ public final class StateCodec {
      * @throws IOException if the bytes are not a state that this version knows; the node must stop
      */
     public ClusterState state(byte[] bytes) throws IOException {
+        // Before the binding, whose error would name only some unknown field.
+        try (JsonParser parser = mapper.createParser(bytes)) {
+            parser.nextToken();
+            if ("formatVersion".equals(parser.nextFieldName())) {
+                checkReadable("the state", parser.nextIntValue(FormatVersion.NONE));
+            }
+        }
         return mapper.readValue(bytes, ClusterState.class);
+    }
+
+    /**
+     * Checks the format version of a state, which is {@link FormatVersion#NONE} before the first entry.
+     *
+     * @param subject the subject of the error message
+     * @throws IOException with a message for the operator, if this build does not support the version
+     */
+    public static void checkReadable(String subject, int formatVersion) throws IOException {
+        if (formatVersion != FormatVersion.NONE && !FormatVersion.isReadable(formatVersion)) {
+            throw new IOException(FormatVersion.dataMismatch(subject, formatVersion));
+        }
+    }
+
+    /** The mapper, for tests of records that are not part of the state. */
+    ObjectMapper mapper() {
+        return mapper;
     }
 
     /** Serializes one line of the audit log, without a line terminator. */

@@ -5,7 +5,9 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.TimeUnit;
 import org.haarbiter.common.model.Heartbeat;
@@ -17,6 +19,7 @@ import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.Roster;
 import org.haarbiter.common.model.TargetRole;
+import org.haarbiter.common.protocol.FormatVersion;
 import org.haarbiter.common.protocol.WireException;
 import org.haarbiter.common.ratelimit.ConnectionLimits;
 import org.haarbiter.common.time.Ticker;
@@ -26,6 +29,7 @@ import org.haarbiter.common.transport.LinkServer;
 import org.haarbiter.common.transport.LinkServerListener;
 import org.haarbiter.common.transport.LinkSettings;
 import org.haarbiter.master.core.enrollment.Enrollments;
+import org.haarbiter.master.core.observed.PeerLivenessReport.MemberName;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
@@ -50,6 +54,9 @@ final class AgentAdmission implements LinkServerListener, AutoCloseable {
 
     /** The problems of rejected heartbeats, by group and member, with the time of the last rejection. */
     private final ConcurrentSkipListMap<String, Rejection> rejections = new ConcurrentSkipListMap<>();
+
+    /** The connected agents of an older format version, with the member that each last reported on. */
+    private final Map<AgentConnection, MemberName> olderAgents = new ConcurrentHashMap<>();
 
     // Guarded by this.
     private final Set<AgentConnection> agents = new HashSet<>();
@@ -120,6 +127,12 @@ final class AgentAdmission implements LinkServerListener, AutoCloseable {
             // Without a task, the agent does not poll the join port either.
             return;
         }
+        if (from.formatVersion() < FormatVersion.CURRENT) {
+            olderAgents.put(
+                    from,
+                    new MemberName(
+                            heartbeat.report().group(), heartbeat.report().member()));
+        }
         if (enrollments.roster().version() > 0) {
             from.send(enrollments.passwordTask(
                     heartbeat.report().group(), heartbeat.report().member()));
@@ -146,6 +159,7 @@ final class AgentAdmission implements LinkServerListener, AutoCloseable {
     @Override
     public void onDisconnected(AgentConnection agent) {
         LOG.info("{} disconnected", agent);
+        olderAgents.remove(agent);
         synchronized (this) {
             agents.remove(agent);
         }
@@ -233,6 +247,20 @@ final class AgentAdmission implements LinkServerListener, AutoCloseable {
                                         + pending.get(0).label() + ".",
                                 "Review them with 'hactl member accept --all --reason ...'. Revoke the certificates of any that you do not expect.")
                         .withCommand("member accept --all"));
+    }
+
+    /** The members of adopted groups whose connected agents have an older format version than this master, as {@code GROUP/MEMBER}. */
+    List<String> olderAgents() {
+        ClusterState state = loop.state();
+        return olderAgents.values().stream()
+                .filter(name -> {
+                    Group group = state.group(name.group());
+                    return group != null && group.members().containsKey(name.member());
+                })
+                .map(name -> name.group() + "/" + name.member())
+                .sorted()
+                .distinct()
+                .toList();
     }
 
     /** The problems of a group's recently rejected heartbeats. */

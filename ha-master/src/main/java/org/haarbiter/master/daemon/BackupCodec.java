@@ -34,7 +34,7 @@ final class BackupCodec {
     /**
      * Reads a backup and verifies its checksum.
      *
-     * @throws IOException with a message for the operator, if the file is unreadable, damaged or of another format version
+     * @throws IOException with a message for the operator, if the file is unreadable, damaged or of an unsupported format version
      */
     static Backup read(Path file) throws IOException {
         if (!Files.isRegularFile(file) || !Files.isReadable(file)) {
@@ -50,7 +50,7 @@ final class BackupCodec {
             if (!version.isInt()) {
                 throw new IOException(corruptMessage(file, "it has no format version"));
             }
-            if (version.intValue() != FormatVersion.CURRENT) {
+            if (!FormatVersion.isReadable(version.intValue())) {
                 throw new IOException(FormatVersion.mismatch("The backup " + file, version.intValue())
                         + ". Restore it with the release that wrote it.");
             }

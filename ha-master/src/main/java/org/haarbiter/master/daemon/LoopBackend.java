@@ -47,6 +47,7 @@ import org.haarbiter.common.model.MasterAddresses;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonThreads;
+import org.haarbiter.common.protocol.FormatVersion;
 import org.haarbiter.common.settings.SettingsException;
 import org.haarbiter.common.time.Ticker;
 import org.haarbiter.master.admin.AdminBackend;
@@ -68,8 +69,10 @@ import org.haarbiter.master.core.commands.InvalidCommandException;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ClusterState;
+import org.haarbiter.master.core.state.ConfigEntries;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.dns.DnsPublisher;
+import org.haarbiter.master.loop.InactiveFormatException;
 import org.haarbiter.master.loop.MasterLoop;
 import org.haarbiter.master.pki.JoinServer;
 import org.haarbiter.master.raft.NotLeaderException;
@@ -634,6 +637,8 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
             future.completeExceptionally(cause);
         } else if (cause instanceof NotLeaderException notLeader) {
             future.completeExceptionally(notLeader(notLeader.leader()));
+        } else if (cause instanceof InactiveFormatException) {
+            future.completeExceptionally(new AdminException(AdminException.Kind.BAD_REQUEST, ErrorText.of(cause)));
         } else if (cause instanceof RejectedExecutionException) {
             future.completeExceptionally(new AdminException(AdminException.Kind.OVERLOADED, ErrorText.of(cause)));
         } else {
@@ -733,8 +738,31 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
 
     private static boolean bypassesCore(AdminCommand command) {
         return command instanceof AdminCommand.MasterScoped
+                || command instanceof AdminCommand.ActivateFormat
                 || command instanceof AdminCommand.RepairDns
                 || command instanceof AdminCommand.SendReport;
+    }
+
+    private CompletableFuture<CommandResult> activateFormat(AdminCommand.ActivateFormat command) {
+        String done = "format version " + command.version() + " is active";
+        CompletableFuture<CommandResult> future = new CompletableFuture<>();
+        // A new leader may not have applied the last change of the voters yet.
+        catchUp()
+                .thenCompose(current -> {
+                    FormatActivation activation = node.formatActivation();
+                    if (activation.active() != FormatVersion.NONE && command.version() == activation.active()) {
+                        return CompletableFuture.completedFuture(new CommandResult(true, done + " already", 0, 0));
+                    }
+                    String rejection = activation.rejection(command.version());
+                    return rejection != null
+                            ? rejected(rejection)
+                            : node.loop()
+                                    .commit(millis -> new ConfigEntries.FormatActivated(
+                                            activation.build(), command.actor(), command.reason(), millis))
+                                    .thenApply(index -> new CommandResult(true, done, 0, index));
+                })
+                .whenComplete((result, failure) -> complete(future, result, failure));
+        return future;
     }
 
     private CompletableFuture<CommandResult> sendReport(AdminCommand.SendReport command) {
@@ -751,7 +779,7 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
     }
 
     /**
-     * Executes a command that bypasses the decision thread: a DNS repair, a report, or a Raft membership or leadership change.
+     * Executes a command that bypasses the decision thread: a DNS repair, a report, a format's activation, or a Raft membership or leadership change.
      */
     private CompletableFuture<CommandResult> executeLocally(AdminCommand command) {
         if (command instanceof AdminCommand.RepairDns repair) {
@@ -759,6 +787,9 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
         }
         if (command instanceof AdminCommand.SendReport send) {
             return sendReport(send);
+        }
+        if (command instanceof AdminCommand.ActivateFormat activate) {
+            return activateFormat(activate);
         }
         HostPort master;
         try {

@@ -38,6 +38,7 @@ import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.os.Niceness;
+import org.haarbiter.common.protocol.FormatVersion;
 import org.haarbiter.common.protocol.LivenessRequest;
 import org.haarbiter.common.protocol.LivenessResponse;
 import org.haarbiter.common.ratelimit.ConnectionLimits;
@@ -492,6 +493,7 @@ public final class MasterNode implements AutoCloseable {
                     ClusterState state = loop.state();
                     List<AuditEvent> events = state.recentEvents();
                     return Backup.of(
+                            Math.max(FormatVersion.OLDEST, state.formatVersion()),
                             settings.clusterId(),
                             events.isEmpty() ? 0 : events.get(events.size() - 1).index(),
                             System.currentTimeMillis(),
@@ -631,6 +633,7 @@ public final class MasterNode implements AutoCloseable {
             problems.addAll(peerProblems.problems());
             problems.addAll(dns.serverProblems());
             problems.addAll(admission.pendingAgents());
+            Stream.ofNullable(formatActivation().problem()).forEach(problems::add);
             if (settings.masters().size() > 1 && log.members().size() == 1) {
                 problems.add(Problem.warning(
                                 ProblemCode.SINGLE_VOTER,
@@ -641,6 +644,22 @@ public final class MasterNode implements AutoCloseable {
             }
         }
         return problems;
+    }
+
+    /** The format versions of the other masters and the agents, as this master sees them now. Thread-safe. */
+    FormatActivation formatActivation() {
+        // In this order, because a joining master becomes a member before it is no longer joining.
+        List<HostPort> voters = new ArrayList<>(log.joiningMembers());
+        voters.addAll(log.members());
+        MasterSettings current = settings;
+        TreeMap<String, Integer> masters = new TreeMap<>();
+        for (HostPort voter : voters) {
+            if (!voter.equals(current.self().raft())) {
+                masters.put(current.nameOf(voter), log.formatVersionOf(voter));
+            }
+        }
+        return new FormatActivation(
+                FormatVersion.CURRENT, loop.state().formatVersion(), masters, admission.olderAgents());
     }
 
     /** A group's recent heartbeat rejections and DNS problems. Thread-safe. */
@@ -712,6 +731,9 @@ public final class MasterNode implements AutoCloseable {
         public void onApplied(ClusterState before, ClusterState after) {
             metrics.onApplied(before, after, MasterLoop.newEvents(before, after), isLeader);
             audit.offer(after.recentEvents());
+            if (after.formatVersion() > before.formatVersion()) {
+                log.onFormatActive(after.formatVersion());
+            }
             onRoster(after.enrollments().roster());
             followSharedSettings(after);
             admission.onApplied(before, after);
@@ -745,8 +767,10 @@ public final class MasterNode implements AutoCloseable {
         }
 
         private void logOwnSettings() {
-            LongFunction<LogEntry> entry =
-                    isLeader ? shared.leaderEntry(loop.state().config()) : null;
+            LongFunction<LogEntry> entry = isLeader
+                    ? shared.leaderEntry(
+                            loop.state().config(), () -> formatActivation().initialVersion())
+                    : null;
             if (entry != null && settingsCommit.isDone()) {
                 settingsCommit = loop.commit(entry).whenComplete((index, failure) -> {
                     if (failure != null) {

@@ -8,6 +8,7 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
+import java.util.function.IntSupplier;
 import java.util.function.LongFunction;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -115,20 +116,27 @@ final class SharedSettingsTracker {
         } catch (SettingsException | IllegalArgumentException e) {
             // The entry is committed, so every master would stop here at every start.
             return new SettingsReader.Checked<>(
-                    read(SettingsDocument.EMPTY, local).settings(), List.of(String.valueOf(e.getMessage())));
+                    read(SettingsDocument.EMPTY, local).settings(), List.of(String.valueOf(e.getMessage())), List.of());
         }
         SharedSettings.Dns dns = read.settings().dns();
-        return dns != null && read.errors().stream().anyMatch(error -> error.startsWith("dns."))
-                ? new SettingsReader.Checked<>(read.settings().withDns(dns.withoutProvider()), read.errors())
+        // An unknown key is from a later release, and must not turn DNS off during an upgrade or after a rollback.
+        return dns != null && read.invalidKeys().stream().anyMatch(key -> key.startsWith("dns."))
+                ? new SettingsReader.Checked<>(
+                        read.settings().withDns(dns.withoutProvider()), read.errors(), read.invalidKeys())
                 : read;
     }
 
-    /** The entry that a leader owes the log; null if there is none. */
+    /**
+     * The entry that a leader owes the log; null if there is none.
+     *
+     * @param initialFormat gives the format version of a new log
+     */
     @Nullable
-    LongFunction<LogEntry> leaderEntry(Configuration config) {
+    LongFunction<LogEntry> leaderEntry(Configuration config, IntSupplier initialFormat) {
         MasterSettings local = applied.local();
         if (config.version() == 0) {
-            return millis -> new ConfigEntries.Initialized(local.initial().values(), millis);
+            return millis -> new ConfigEntries.Initialized(
+                    initialFormat.getAsInt(), local.initial().values(), millis);
         }
         return config.leaderSettings().equals(leaseSettings)
                 ? null

@@ -2,8 +2,10 @@ package org.haarbiter.master.loop;
 
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Queue;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -25,7 +27,9 @@ import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.common.model.HeartbeatResponse;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.text.ErrorText;
+import org.haarbiter.common.protocol.FormatVersion;
 import org.haarbiter.common.time.Ticker;
+import org.haarbiter.master.codec.RequiredFormat;
 import org.haarbiter.master.codec.StateCodec;
 import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.HeartbeatResponder;
@@ -131,6 +135,10 @@ public final class MasterLoop implements LogListener, AutoCloseable {
     private QuorumTopology masters;
     private final TreeSet<String> pendingQueries = new TreeSet<>();
     private final BlockingQueue<Runnable> inbox = new ArrayBlockingQueue<>(INBOX_CAPACITY);
+
+    /** The events of the loop's own thread that found the inbox full, such as failed proposals. It would wait for itself otherwise. */
+    private final Queue<Runnable> overflow = new ArrayDeque<>();
+
     private final ReadQueue reads;
     private final Thread thread;
 
@@ -378,7 +386,12 @@ public final class MasterLoop implements LogListener, AutoCloseable {
 
     private void enqueue(Runnable event) {
         try {
-            if (!offer(event)) {
+            if (offer(event)) {
+                return;
+            }
+            if (Thread.currentThread().equals(thread)) {
+                overflow.add(event);
+            } else {
                 inbox.put(event);
                 wake();
             }
@@ -397,6 +410,9 @@ public final class MasterLoop implements LogListener, AutoCloseable {
                     if (++events % MAX_EVENTS_PER_BATCH == 0) {
                         confirmLeadership();
                     }
+                }
+                for (int waiting = overflow.size(); waiting > 0; waiting--) {
+                    overflow.remove().run();
                 }
                 if (slotMayBeFree) {
                     slotMayBeFree = false;
@@ -552,7 +568,12 @@ public final class MasterLoop implements LogListener, AutoCloseable {
 
     private CompletableFuture<Long> propose(ReplicatedLog currentLog, LogEntry entry) {
         HeartbeatResponder<ReplyPath>.Proposal proposal = responder.onProposed(entry.group());
-        CompletableFuture<Long> committed = currentLog.propose(codec.entry(entry), arbiter.term());
+        int active = Math.max(FormatVersion.OLDEST, appliedState.formatVersion());
+        // Only during an upgrade does an entry pay for the inspection.
+        int required = active == FormatVersion.CURRENT ? active : RequiredFormat.of(entry);
+        CompletableFuture<Long> committed = required > active
+                ? CompletableFuture.failedFuture(new InactiveFormatException(required, active))
+                : currentLog.propose(codec.entry(entry), arbiter.term());
         committed.whenComplete((index, failure) -> {
             if (failure != null) {
                 enqueue(() -> {
@@ -586,14 +607,16 @@ public final class MasterLoop implements LogListener, AutoCloseable {
 
     @Override
     public void apply(long index, long term, byte[] bytes) {
+        ClusterState before = appliedState;
         LogEntry entry;
+        ClusterState after;
         try {
             entry = codec.entry(bytes);
+            after = entry.applyTo(before, index);
+            StateCodec.checkReadable("the log", after.formatVersion());
         } catch (IOException e) {
             throw new UncheckedIOException("cannot read log entry " + index + ": " + ErrorText.of(e), e);
         }
-        ClusterState before = appliedState;
-        ClusterState after = entry.applyTo(before, index);
         String violation = Invariants.findViolation(before, after, entry);
         if (violation != null) {
             throw new IllegalStateException("log entry " + index + " violates an invariant: " + violation);

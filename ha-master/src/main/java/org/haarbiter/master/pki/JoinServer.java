@@ -168,7 +168,7 @@ public final class JoinServer implements AutoCloseable {
                 .findFirst()
                 .orElseThrow(() -> new JoinRejectedException(404, "no such route on the join port"));
         JoinRequest request = JoinRequest.parseFrom(http.body());
-        if (request.getFormatVersion() != FormatVersion.CURRENT) {
+        if (!FormatVersion.isCompatiblePeer(request.getFormatVersion())) {
             throw new JoinRejectedException(400, FormatVersion.peerMismatch("the client", request.getFormatVersion()));
         }
         InetAddress source = http.remoteAddress().getAddress();

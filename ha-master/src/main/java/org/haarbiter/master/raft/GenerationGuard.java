@@ -2,6 +2,7 @@ package org.haarbiter.master.raft;
 
 import java.io.IOException;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.protocol.FormatVersion;
 import org.haarbiter.common.protocol.GenerationResponse;
 
 /**
@@ -72,6 +73,7 @@ final class GenerationGuard {
         return GenerationResponse.newBuilder()
                 .setGeneration(generation)
                 .setLogEmpty(logEmpty)
+                .setFormatVersion(FormatVersion.CURRENT)
                 .build();
     }
 

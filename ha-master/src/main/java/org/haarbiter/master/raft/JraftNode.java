@@ -31,8 +31,10 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
@@ -46,6 +48,7 @@ import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.protocol.EndpointsRequest;
 import org.haarbiter.common.protocol.EndpointsResponse;
+import org.haarbiter.common.protocol.FormatVersion;
 import org.haarbiter.common.protocol.GenerationRequest;
 import org.haarbiter.common.protocol.GenerationResponse;
 import org.haarbiter.common.protocol.LastIndexRequest;
@@ -103,6 +106,7 @@ public final class JraftNode implements ReplicatedLog {
     private final AtomicBoolean fatalErrorReported = new AtomicBoolean();
     private final AtomicBoolean closed = new AtomicBoolean();
     private final AtomicBoolean savingSnapshot = new AtomicBoolean();
+    private final List<HostPort> joiningMembers = new CopyOnWriteArrayList<>();
     private final AtomicBoolean leaderKnown = new AtomicBoolean();
     private final AtomicReference<@Nullable Transfer> transfer = new AtomicReference<>();
 
@@ -117,9 +121,10 @@ public final class JraftNode implements ReplicatedLog {
     private volatile List<HostPort> voters;
 
     private volatile long leadingTerm = -1;
+    private volatile int activeFormatVersion = FormatVersion.OLDEST;
 
     /**
-     * Checks, without writing anything, that a data directory is new or has this build's format version. For any thread.
+     * Checks, without writing anything, that a data directory is new or has a supported format version. For any thread.
      *
      * @throws RaftStartException naming both versions and the remedy
      */
@@ -483,6 +488,45 @@ public final class JraftNode implements ReplicatedLog {
         return transport.isConnected(PeerTransport.peerId(member).getEndpoint());
     }
 
+    /** The format version of another member's build; {@link FormatVersion#NONE} while it is not connected. Does not block. */
+    public int formatVersionOf(HostPort member) {
+        return transport.formatVersionOf(member);
+    }
+
+    /**
+     * Records the active format version in the data directory. After an activation it also saves a snapshot, because the next release cannot
+     * read the entries before it. Any thread; does not block.
+     */
+    public void onFormatActive(int version) {
+        activeFormatVersion = version;
+        try {
+            snapshotExecutor.execute(() -> {
+                try {
+                    if (!closed.get() && Objects.requireNonNull(directory).raiseFormatVersion(version, settings)) {
+                        LOG.info("format version {} is active", version);
+                        saveSnapshot();
+                    }
+                } catch (RaftStartException e) {
+                    reportFatalError(ErrorText.of(e), e);
+                }
+            });
+        } catch (RejectedExecutionException e) {
+            LOG.debug("the node is stopping; its next start records format version {}", version, e);
+        }
+    }
+
+    private void saveSnapshot() {
+        NodeImpl raftNode = node;
+        if (raftNode != null && logOpen && !closed.get() && savingSnapshot.compareAndSet(false, true)) {
+            raftNode.snapshot(status -> {
+                savingSnapshot.set(false);
+                if (!status.isOk()) {
+                    LOG.info("no snapshot was saved: {}", status);
+                }
+            });
+        }
+    }
+
     private static List<HostPort> toHostPorts(Collection<PeerId> peers) {
         return peers.stream()
                 .map(peer -> PeerTransport.toHostPort(peer.getEndpoint()))
@@ -498,6 +542,7 @@ public final class JraftNode implements ReplicatedLog {
             return CompletableFuture.failedFuture(
                     new NotLeaderException("only the leader can change the membership", leader));
         }
+        joiningMembers.add(member);
         // The library fails immediately if there is no connection to the new member yet.
         return transport
                 .link(member)
@@ -509,14 +554,20 @@ public final class JraftNode implements ReplicatedLog {
                                         "member " + member
                                                 + " is not added: it is unreachable; start it in join mode with an empty data directory, and check its address and TLS keys")
                                 : e))
-                .thenCompose(ready -> checkGeneration(member))
+                .thenCompose(ready -> checkJoiner(member))
                 .thenCompose(checked -> changeMembers(
                         "member " + member + " is not added",
-                        done -> raftNode.addPeer(PeerTransport.peerId(member), done)));
+                        done -> raftNode.addPeer(PeerTransport.peerId(member), done)))
+                .whenComplete((added, failure) -> joiningMembers.remove(member));
     }
 
-    /** Fails if the member has the log of another generation. The library would only report that it does not catch up. */
-    private CompletableFuture<Void> checkGeneration(HostPort member) {
+    /** The masters that {@link #addMember} is adding. Any thread; does not block. */
+    public List<HostPort> joiningMembers() {
+        return List.copyOf(joiningMembers);
+    }
+
+    /** Fails if the member has the log of another generation, or cannot read this log. The library would only report that it does not catch up. */
+    private CompletableFuture<Void> checkJoiner(HostPort member) {
         if (member.equals(settings.self())) {
             return CompletableFuture.completedFuture(null);
         }
@@ -525,6 +576,11 @@ public final class JraftNode implements ReplicatedLog {
                 GenerationRequest.newBuilder().setGeneration(localGeneration).build();
         return call(member, request, GenerationResponse.class, Duration.ofMillis(4L * settings.electionTimeoutMillis()))
                 .thenAccept(response -> {
+                    if (!FormatVersion.supports(response.getFormatVersion(), activeFormatVersion)) {
+                        throw new IllegalStateException("member " + member + " is not added: it has format version "
+                                + response.getFormatVersion() + ", but " + activeFormatVersion
+                                + " is active. Install the release of the other masters there.");
+                    }
                     if (!response.getLogEmpty() && response.getGeneration() != localGeneration) {
                         throw new IllegalStateException(
                                 "member " + member + " is not added: it has the log of generation "
@@ -833,15 +889,7 @@ public final class JraftNode implements ReplicatedLog {
 
         @Override
         public void onSnapshotDue() {
-            NodeImpl raftNode = node;
-            if (raftNode != null && !closed.get() && savingSnapshot.compareAndSet(false, true)) {
-                raftNode.snapshot(status -> {
-                    savingSnapshot.set(false);
-                    if (!status.isOk()) {
-                        LOG.info("no snapshot was saved: {}", status);
-                    }
-                });
-            }
+            saveSnapshot();
         }
 
         @Override

@@ -88,6 +88,8 @@ final class PeerLink {
     /** The channel, set once greeting and handshake are done; read by any thread. */
     private volatile @Nullable Channel readyChannel;
 
+    private volatile int peerFormatVersion = FormatVersion.NONE;
+
     PeerLink(PeerTransport transport, HostPort peer, EventLoop loop) {
         this.transport = transport;
         this.peer = peer;
@@ -107,6 +109,11 @@ final class PeerLink {
     boolean isReady() {
         Channel current = readyChannel;
         return current != null && current.isActive() && current.isWritable();
+    }
+
+    /** The format version that the peer has stated on the current connection, or {@link FormatVersion#NONE}. Any thread. */
+    int peerFormatVersion() {
+        return peerFormatVersion;
     }
 
     /** Completes when the peer has responded on this link; immediately if it already has. */
@@ -253,6 +260,7 @@ final class PeerLink {
             waiting.forEach(future -> future.complete(null));
         }
         if (frame.message() instanceof GenerationResponse response) {
+            peerFormatVersion = from == readyChannel ? response.getFormatVersion() : peerFormatVersion;
             transport.generations().onPeerResponse(peer, response);
         }
         Call call = calls.remove(frame.callId());
@@ -405,6 +413,7 @@ final class PeerLink {
         }
         if (readyChannel == closedChannel) {
             readyChannel = null;
+            peerFormatVersion = FormatVersion.NONE;
             if (confirmed) {
                 confirmed = false;
                 LOG.info("the connection to master {} ended", peer);

@@ -20,6 +20,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.protocol.FormatVersion;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -109,6 +110,11 @@ final class PeerTransport implements AutoCloseable {
     boolean isConnected(com.alipay.sofa.jraft.util.Endpoint peer) {
         PeerLink link = links.get(toHostPort(peer));
         return link != null && link.isReady();
+    }
+
+    int formatVersionOf(HostPort peer) {
+        PeerLink link = links.get(peer);
+        return link == null ? FormatVersion.NONE : link.peerFormatVersion();
     }
 
     List<HostPort> connectedPeers() {

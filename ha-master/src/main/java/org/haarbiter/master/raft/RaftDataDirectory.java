@@ -68,7 +68,7 @@ final class RaftDataDirectory implements AutoCloseable {
     /**
      * Locks and checks the directory, creating it if it is missing.
      *
-     * @throws RaftStartException if it cannot be written, is in use, has another format version, or belongs to another
+     * @throws RaftStartException if it cannot be written, is in use, has an unsupported format version, or belongs to another
      *     cluster or member
      */
     static RaftDataDirectory open(RaftSettings settings) throws RaftStartException {
@@ -134,14 +134,15 @@ final class RaftDataDirectory implements AutoCloseable {
     }
 
     /**
-     * Checks, without writing anything, that the directory is new or has this build's format version.
+     * Checks, without writing anything, that this build supports the directory's format version.
      *
-     * @throws RaftStartException if it has another version, or the version cannot be read
+     * @return that version. A new directory has the oldest, because its master may yet be rolled back
+     * @throws RaftStartException if it has an unsupported version, or the version cannot be read
      */
-    static void checkFormatVersion(Path path) throws RaftStartException {
+    static int checkFormatVersion(Path path) throws RaftStartException {
         Path file = path.resolve(IDENTITY);
         if (!Files.exists(file)) {
-            return;
+            return FormatVersion.OLDEST;
         }
         Matcher line;
         try {
@@ -153,9 +154,23 @@ final class RaftDataDirectory implements AutoCloseable {
                     e);
         }
         int found = line.lookingAt() ? Integer.parseInt(line.group(1)) : FormatVersion.NONE;
-        if (found != FormatVersion.CURRENT) {
+        if (!FormatVersion.isReadable(found)) {
             throw new RaftStartException(
                     "raft log: " + FormatVersion.dataMismatch("the data directory " + path, found), null);
+        }
+        return found;
+    }
+
+    /** Records an activated format version, so that an older build refuses to start. Returns false if it is already recorded. */
+    boolean raiseFormatVersion(int version, RaftSettings settings) throws RaftStartException {
+        if (version <= checkFormatVersion(path)) {
+            return false;
+        }
+        try {
+            writeIdentity(version, settings);
+            return true;
+        } catch (IOException e) {
+            throw unwritable(path, e);
         }
     }
 
@@ -263,15 +278,15 @@ final class RaftDataDirectory implements AutoCloseable {
                             + " with an empty directory",
                     null);
         }
-        writeIdentity(settings);
+        writeIdentity(FormatVersion.OLDEST, settings);
     }
 
     private static String owner(RaftSettings settings) {
         return "cluster " + settings.clusterId() + "\nmember " + settings.self() + "\n";
     }
 
-    private void writeIdentity(RaftSettings settings) throws IOException {
-        writeDurably(IDENTITY, "format " + FormatVersion.CURRENT + "\n" + owner(settings));
+    private void writeIdentity(int formatVersion, RaftSettings settings) throws IOException {
+        writeDurably(IDENTITY, "format " + formatVersion + "\n" + owner(settings));
     }
 
     /** Whether the directory has been used by a master of this arbiter cluster, at any address. */
@@ -343,7 +358,7 @@ final class RaftDataDirectory implements AutoCloseable {
         }
         Files.delete(staged);
         storeGeneration(generation);
-        writeIdentity(settings);
+        writeIdentity(FormatVersion.OLDEST, settings);
     }
 
     private void writeDurably(String name, String text) throws IOException {

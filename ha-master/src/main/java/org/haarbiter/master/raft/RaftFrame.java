@@ -19,10 +19,10 @@ record RaftFrame(RaftMessageKind kind, long callId, Message message) {
     /** The size of a frame's header: kind and call ID. */
     static final int HEADER_BYTES = 1 + Long.BYTES;
 
-    /** The call number of the reply to a greeting of another format version. Real calls are numbered from 1. */
+    /** The call number of the reply to a greeting of an incompatible format version. Real calls are numbered from 1. */
     private static final long VERSION_REPLY = 0;
 
-    /** The reply to a greeting of another format version: an error whose code is the sender's version. */
+    /** The reply to a greeting of an incompatible format version: an error whose code is the sender's version. */
     static RaftFrame versionReply(int version) {
         return new RaftFrame(
                 RaftMessageKind.ERROR_RESPONSE,

@@ -31,7 +31,7 @@ final class RaftFrameDecoder extends LengthFieldBasedFrameDecoder {
     private boolean greeted;
     private boolean discarding;
 
-    /** The peer greeted with another format version. The decoder discards all further input. */
+    /** The peer greeted with an incompatible format version. The decoder discards all further input. */
     static final class VersionMismatchException extends CorruptedFrameException {
         private static final long serialVersionUID = 1L;
 
@@ -100,7 +100,7 @@ final class RaftFrameDecoder extends LengthFieldBasedFrameDecoder {
             throw new CorruptedFrameException("the greeting is not that of a master");
         }
         int version = Integer.parseInt(greeting.group(1));
-        if (version != FormatVersion.CURRENT) {
+        if (!FormatVersion.isCompatiblePeer(version)) {
             discarding = true;
             throw new VersionMismatchException(version);
         }

@@ -7,27 +7,22 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.zip.CRC32C;
-import org.haarbiter.common.protocol.FormatVersion;
 
 /**
- * The single file of a snapshot: a magic number, the format version, the state's checksum and length, and the state.
+ * The single file of a snapshot: a magic number, the state's checksum and length, and the state, which names its own format version.
  */
 final class SnapshotFile {
     static final String NAME = "state";
 
     private static final int MAGIC = 0x4841534e; // "HASN"
-    private static final int HEADER_BYTES = 4 * Integer.BYTES;
+    private static final int HEADER_BYTES = 3 * Integer.BYTES;
 
     private SnapshotFile() {}
 
     /** Writes and syncs the file. */
     static void write(Path file, byte[] state) throws IOException {
         ByteBuffer header = ByteBuffer.allocate(HEADER_BYTES);
-        header.putInt(MAGIC)
-                .putInt(FormatVersion.CURRENT)
-                .putInt(checksum(state))
-                .putInt(state.length)
-                .flip();
+        header.putInt(MAGIC).putInt(checksum(state)).putInt(state.length).flip();
         try (FileChannel channel = FileChannel.open(file, StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE)) {
             ByteBuffer[] parts = {header, ByteBuffer.wrap(state)};
             while (parts[1].hasRemaining() || parts[0].hasRemaining()) {
@@ -40,7 +35,7 @@ final class SnapshotFile {
     /**
      * Reads the state's bytes back from the file.
      *
-     * @throws IOException also when the file is damaged, or has another format version
+     * @throws IOException also when the file is damaged
      */
     static byte[] read(Path file) throws IOException {
         byte[] content = Files.readAllBytes(file);
@@ -51,10 +46,6 @@ final class SnapshotFile {
         ByteBuffer bytes = ByteBuffer.wrap(content);
         if (bytes.getInt() != MAGIC) {
             throw new IOException("the file " + file + " is not a snapshot");
-        }
-        int version = bytes.getInt();
-        if (version != FormatVersion.CURRENT) {
-            throw new IOException(FormatVersion.dataMismatch("the snapshot " + file, version));
         }
         int expected = bytes.getInt();
         int length = bytes.getInt();

@@ -43,6 +43,7 @@ class AuditHistoryTest {
 
     private static ClusterState stateWith(long from, long to) {
         return new ClusterState(
+                1,
                 new TreeMap<>(),
                 new TreeMap<>(),
                 ChangeHistory.EMPTY,

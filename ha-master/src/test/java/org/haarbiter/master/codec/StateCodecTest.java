@@ -21,11 +21,11 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MasterAddresses;
 import org.haarbiter.common.model.PasswordTask;
 import org.haarbiter.common.model.PreparationTask.Action;
-import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.Proof;
 import org.haarbiter.common.model.ServerChange.Purpose;
 import org.haarbiter.common.model.TargetRole;
 import org.haarbiter.common.model.position.ReplicationProtocol;
+import org.haarbiter.common.protocol.FormatVersion;
 import org.haarbiter.master.core.endpoints.CheckedEndpoint;
 import org.haarbiter.master.core.endpoints.EndpointCheck;
 import org.haarbiter.master.core.endpoints.EndpointGroup;
@@ -294,8 +294,8 @@ class StateCodecTest {
                 new ReportEntries.ReportDelivered("daily", "mail", 20_000, 8),
                 new ReportEntries.ReportRequested("me", "test", 8),
                 new ReportEntries.OutageRecorded("g", "a", 2, 7, true, "a was read-only", 8),
-                new FleetEntries.WarningAcknowledged("g", ProblemCode.MYISAM_TABLE, false, "me", "known", 8),
-                new FleetEntries.WarningAcknowledged("", ProblemCode.MYISAM_TABLE, true, "me", "fixed", 8),
+                new FleetEntries.WarningAcknowledged("g", "MYISAM_TABLE", false, "me", "known", 8),
+                new FleetEntries.WarningAcknowledged("", "MYISAM_TABLE", true, "me", "fixed", 8),
                 new ReportEntries.UsageRecorded(new TreeMap<>(Map.of("g", new ReportState.Peaks(1, 2, -1))), 8),
                 new FleetEntries.DowntimeStarted("g", "c", "me", "another disk", 8, 60_000),
                 new FleetEntries.DowntimeEnded("g", "c", "me", "done", 8),
@@ -409,7 +409,7 @@ class StateCodecTest {
     }
 
     /** The entries of {@link #entriesWithoutRelease}, and the adoption and release of another group. */
-    private static List<LogEntry> allEntries() {
+    static List<LogEntry> allEntries() {
         List<LogEntry> entries = new ArrayList<>(entriesWithoutRelease());
         TreeSet<String> names = new TreeSet<>(Set.of("a"));
         entries.add(new MemberEntries.GroupAdopted(
@@ -470,7 +470,8 @@ class StateCodecTest {
                 "g", "b", new GroupPassword.Progress(5, PasswordTask.Step.CREATE), 19));
         entries.add(new PasswordEntries.PasswordAdvanced("g", List.of("a"), 19));
         entries.add(new EnrollmentEntries.WriteNameChanged("{group}-rw.db.example", 19));
-        entries.add(new ConfigEntries.Initialized(new TreeMap<>(Map.of("dns.zone", "a")), 20));
+        entries.add(new ConfigEntries.FormatActivated(FormatVersion.CURRENT, "me", "upgraded", 20));
+        entries.add(new ConfigEntries.Initialized(FormatVersion.CURRENT, new TreeMap<>(Map.of("dns.zone", "a")), 20));
         entries.add(new ConfigEntries.LeaderSettingsRecorded(new TreeMap<>(Map.of("timing.lease-millis", "3000")), 20));
         entries.add(new ChangeEntries.ChangeRequested(
                 new Change.Request("set-config", "", "me", "why", "done", 0),

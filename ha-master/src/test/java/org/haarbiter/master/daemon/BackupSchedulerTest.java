@@ -14,6 +14,7 @@ import java.util.stream.Stream;
 import org.haarbiter.common.api.Backup;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.protocol.FormatVersion;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -28,7 +29,7 @@ class BackupSchedulerTest {
     private long newestSeconds;
 
     private static CompletableFuture<Backup> backupAt(long index) {
-        return CompletableFuture.completedFuture(Backup.of("test", index, 0, 1, new byte[] {1}));
+        return CompletableFuture.completedFuture(Backup.of(FormatVersion.CURRENT, "test", index, 0, 1, new byte[] {1}));
     }
 
     private BackupScheduler scheduler(Path target) {

@@ -58,7 +58,7 @@ class DisasterRecoveryTest {
     private Path backup(String cluster) throws IOException {
         ClusterState state = new FleetEntries.Paused("", "bob", "maintenance", 1, 0).applyTo(ClusterState.empty(), 7);
         Path file = directory.resolve(cluster + ".json");
-        BackupCodec.write(file, Backup.of(cluster, 7, 1, 0, codec.state(state)));
+        BackupCodec.write(file, Backup.of(FormatVersion.CURRENT, cluster, 7, 1, 0, codec.state(state)));
         return file;
     }
 
@@ -67,7 +67,7 @@ class DisasterRecoveryTest {
         String good = Files.readString(backup("test"));
         String version = "\"formatVersion\":";
         Path otherBuild = directory.resolve("other-build.json");
-        BackupCodec.write(otherBuild, Backup.of("test", 7, 1, 0, new byte[] {'{', '}'}));
+        BackupCodec.write(otherBuild, Backup.of(FormatVersion.CURRENT, "test", 7, 1, 0, new byte[] {'{', '}'}));
         Map<String, String> messages = Map.of(
                 Files.readString(otherBuild),
                 "a state that this build cannot read",

@@ -8,7 +8,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
+import java.util.TreeMap;
 import java.util.regex.Pattern;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
@@ -21,6 +23,7 @@ import org.haarbiter.dns.DnsSettings;
 import org.haarbiter.dns.rfc2136.Rfc2136Settings;
 import org.haarbiter.dns.zonefile.ZoneFileSettings;
 import org.haarbiter.master.core.observed.DefaultPolicies;
+import org.haarbiter.master.core.state.Configuration;
 import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
 import org.haarbiter.master.core.state.Policy;
@@ -74,6 +77,19 @@ class MasterSettingsTest {
 
     private Policy redisPolicy(String extraYaml) throws IOException {
         return shared(extraYaml).decisions().policies().asynchronous();
+    }
+
+    @Test
+    void keyOfLaterReleaseLeavesDnsOnButInvalidValueDoesNot() throws IOException {
+        MasterSettings local = read(MASTERS, "m1", "");
+        for (String key : List.of("dns.added-later", "dns.ttl-seconds")) {
+            SharedSettingsTracker tracker = new SharedSettingsTracker(local, 0);
+            TreeMap<String, String> settings = new TreeMap<>(Map.of("dns.zone", "db.example", key, "x"));
+            tracker.refresh(local, new Configuration(1, settings, settings, new TreeMap<>(), new TreeMap<>()), 0);
+            assertThat(Objects.requireNonNull(tracker.current().dns()).provider() != null)
+                    .as(key)
+                    .isEqualTo(key.equals("dns.added-later"));
+        }
     }
 
     @Test

@@ -185,7 +185,7 @@ class PeerServerTest {
 
     @Test
     void logsVersionMismatchAndRepliesWithOwnVersion() throws Exception {
-        int version = FormatVersion.CURRENT + 1;
+        int version = FormatVersion.CURRENT + 2;
         Logger log = Logger.getLogger(ConnectionLimits.class.getName());
         BlockingQueue<String> warnings = capture(log);
         try (Socket socket = connect()) {
@@ -206,7 +206,7 @@ class PeerServerTest {
 
     @Test
     void connectingMasterLogsVersionMismatch() throws Exception {
-        int version = FormatVersion.CURRENT + 1;
+        int version = FormatVersion.CURRENT + 2;
         HostPort peer = RaftCluster.freeAddress();
         Logger log = Logger.getLogger(PeerLink.class.getName());
         BlockingQueue<String> warnings = capture(log);

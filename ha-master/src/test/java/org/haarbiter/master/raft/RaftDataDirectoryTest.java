@@ -6,7 +6,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import java.io.FileInputStream;
 import java.io.FileNotFoundException;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
@@ -78,9 +77,8 @@ class RaftDataDirectoryTest {
             Path identity = Files.writeString(path.resolve("identity"), entry.getKey());
             assertThatThrownBy(() -> RaftDataDirectory.open(settings("one", SELF)))
                     .isInstanceOf(RaftStartException.class)
-                    .hasMessageContaining(path + " " + entry.getValue() + ", but this process requires format version "
-                            + FormatVersion.CURRENT)
-                    .hasMessageContaining("run the release that wrote it");
+                    .hasMessageContaining(path + " " + entry.getValue() + ", but this build has format version "
+                            + FormatVersion.CURRENT);
             assertThat(path.toFile().list()).containsExactly("identity");
             assertThat(Files.readString(identity)).isEqualTo(entry.getKey());
             assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(path)))
@@ -89,18 +87,17 @@ class RaftDataDirectoryTest {
     }
 
     @Test
-    void rejectsSnapshotOfOtherFormatVersion() throws Exception {
-        Path file = path.resolve("state");
-        SnapshotFile.write(file, new byte[] {1, 2, 3});
+    void rejectsDirectoryOnceNewerFormatIsRecorded() throws Exception {
         int next = FormatVersion.CURRENT + 1;
-        Files.write(
-                file,
-                ByteBuffer.wrap(Files.readAllBytes(file))
-                        .putInt(Integer.BYTES, next)
-                        .array());
-        assertThatThrownBy(() -> SnapshotFile.read(file))
-                .isInstanceOf(IOException.class)
-                .hasMessage(FormatVersion.dataMismatch("the snapshot " + file, next));
+        try (RaftDataDirectory directory = RaftDataDirectory.open(settings("one", SELF))) {
+            assertThat(directory.raiseFormatVersion(FormatVersion.OLDEST, settings("one", SELF)))
+                    .isFalse();
+            assertThat(directory.raiseFormatVersion(next, settings("one", SELF)))
+                    .isTrue();
+        }
+        assertThatThrownBy(() -> RaftDataDirectory.open(settings("one", SELF)))
+                .hasMessageContaining("has format version " + next)
+                .hasMessageContaining("cannot be rolled back");
     }
 
     @Test

@@ -20,7 +20,7 @@ import org.haarbiter.master.core.state.LogEntry;
 
 /**
  * Maps each command to the function that validates it. A validator returns a log entry or a rejection, and changes nothing. Changes of
- * the masters, {@link AdminCommand.RepairDns} and {@link AdminCommand.SendReport} are not decided by the core, and have no row. Stateless.
+ * the masters and their format, {@link AdminCommand.RepairDns} and {@link AdminCommand.SendReport} are not decided by the core, and have no row. Stateless.
  */
 public final class CommandTable {
     /** The first row that matches a command handles it. */

@@ -141,7 +141,7 @@ public final class CommandValidator {
         return CommandOutcome.accepted(
                 new FleetEntries.WarningAcknowledged(
                         snapshot.name(),
-                        code,
+                        code.name(),
                         command.clear(),
                         command.actor(),
                         command.reason(),

@@ -27,7 +27,7 @@ public record AcknowledgedWarnings(SortedMap<String, Acknowledgement> byKey) {
     }
 
     /** A copy with this acknowledgement; null removes it. */
-    AcknowledgedWarnings with(String group, ProblemCode code, @Nullable Acknowledgement acknowledgement) {
+    AcknowledgedWarnings with(String group, String code, @Nullable Acknowledgement acknowledgement) {
         String key = group + "/" + code;
         return new AcknowledgedWarnings(
                 acknowledgement == null

@@ -17,6 +17,7 @@ import org.pcollections.TreePMap;
 /**
  * The replicated state. Immutable; identical on every master at the same log index.
  *
+ * @param formatVersion the active format version, which limits what the log and this state may contain; 0 before the first entry
  * @param groups the adopted groups, by name
  * @param registered the groups that are registered and wait for their agents before adoption, by name; never an adopted
  *     group
@@ -38,6 +39,7 @@ import org.pcollections.TreePMap;
  * @param config the shared settings and the users
  */
 public record ClusterState(
+        int formatVersion,
         SortedMap<String, Group> groups,
         SortedMap<String, RegisteredGroup> registered,
         ChangeHistory changes,
@@ -73,6 +75,7 @@ public record ClusterState(
     /** The state before the first entry. */
     public static ClusterState empty() {
         return new ClusterState(
+                0,
                 new TreeMap<>(),
                 new TreeMap<>(),
                 ChangeHistory.EMPTY,
@@ -409,6 +412,12 @@ public record ClusterState(
         return next.build();
     }
 
+    ClusterState withFormatVersion(int version) {
+        Builder next = new Builder(this);
+        next.formatVersion = version;
+        return next.build();
+    }
+
     ClusterState withAcknowledged(AcknowledgedWarnings changed) {
         Builder next = new Builder(this);
         next.acknowledged = changed;
@@ -523,6 +532,7 @@ public record ClusterState(
 
     /** A mutable copy of the state's fields, so that an update sets only the fields that it changes. */
     private static final class Builder {
+        int formatVersion;
         SortedMap<String, Group> groups;
         SortedMap<String, RegisteredGroup> registered;
         ChangeHistory changes;
@@ -544,6 +554,7 @@ public record ClusterState(
         Configuration config;
 
         Builder(ClusterState original) {
+            this.formatVersion = original.formatVersion;
             this.groups = original.groups;
             this.registered = original.registered;
             this.changes = original.changes;
@@ -564,6 +575,7 @@ public record ClusterState(
 
         ClusterState build() {
             return new ClusterState(
+                    formatVersion,
                     groups,
                     registered,
                     changes,

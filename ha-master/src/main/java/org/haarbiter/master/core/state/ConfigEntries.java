@@ -7,22 +7,39 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/** The log entries of the shared settings and the users. */
+/** The log entries of the shared settings, the users and the format version. */
 public final class ConfigEntries {
     /** The entries of this file that are an {@link LogEntry.AtAnyEpoch}. */
     sealed interface AtAnyEpoch extends LogEntry.AtAnyEpoch {}
 
     /**
-     * The first leader of an empty log supplies the initial settings from its file. It is not audited: a state without events counts as
+     * The first leader of an empty log supplies its format version, and the initial settings from its file. It is not audited: a state without events counts as
      * empty, and its backups must not displace those of a lost log.
      */
     @LogEntry.Kind("config-initialized")
-    public record Initialized(SortedMap<String, String> settings, long timestampMillis) implements AtAnyEpoch {
+    public record Initialized(int formatVersion, SortedMap<String, String> settings, long timestampMillis)
+            implements AtAnyEpoch {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
             return state.config().version() > 0
                     ? state
-                    : state.withConfig(state.config().withSettings(settings), index);
+                    : state.withFormatVersion(formatVersion)
+                            .withConfig(state.config().withSettings(settings), index);
+        }
+    }
+
+    /** An operator has ended an upgrade. A master that does not support the version stops at this entry. */
+    @LogEntry.Kind("format-activated")
+    public record FormatActivated(int formatVersion, String actor, String reason, long timestampMillis)
+            implements AtAnyEpoch {
+        @Override
+        public ClusterState applyTo(ClusterState state, long index) {
+            String text = "format version " + formatVersion + " is active: " + reason;
+            return formatVersion <= state.formatVersion()
+                    ? state
+                    : state.withFormatVersion(formatVersion)
+                            .withEvent(
+                                    event(index, this, 0, "format-activated", actor, text, details("reason", reason)));
         }
     }
 

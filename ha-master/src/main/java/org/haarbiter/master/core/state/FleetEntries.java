@@ -9,7 +9,6 @@ import java.util.Objects;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import org.haarbiter.common.model.DurationFormat;
-import org.haarbiter.common.model.ProblemCode;
 import org.jspecify.annotations.Nullable;
 
 /** The log entries for pauses, downtimes, evacuations and other operator commands on a group, a site or the fleet. */
@@ -191,11 +190,12 @@ public final class FleetEntries {
     /**
      * An operator has acknowledged a warning of a group, or of the fleet if the group is empty.
      *
+     * @param code the name of a problem code. It is text, so that a new code changes no format
      * @param cleared true if the acknowledgement is withdrawn instead
      */
     @LogEntry.Kind("warning-acknowledged")
     public record WarningAcknowledged(
-            String group, ProblemCode code, boolean cleared, String actor, String reason, long timestampMillis)
+            String group, String code, boolean cleared, String actor, String reason, long timestampMillis)
             implements AtAnyEpoch {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
@@ -205,7 +205,7 @@ public final class FleetEntries {
                                     group,
                                     code,
                                     cleared ? null : new AcknowledgedWarnings.Acknowledgement(actor, reason)))
-                    .withEvent(event(index, this, 0, kind, actor, code + ": " + reason, details("code", code.name())));
+                    .withEvent(event(index, this, 0, kind, actor, code + ": " + reason, details("code", code)));
         }
     }
 

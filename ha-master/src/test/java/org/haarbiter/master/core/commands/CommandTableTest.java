@@ -60,6 +60,7 @@ class CommandTableTest {
             AdminCommand command = AdminCommandBinder.read(request);
             assertThat(command).isInstanceOf(entry.getValue());
             if (!(command instanceof AdminCommand.MasterScoped)
+                    && !(command instanceof AdminCommand.ActivateFormat)
                     && !(command instanceof AdminCommand.RepairDns)
                     && !(command instanceof AdminCommand.SendReport)) {
                 assertThatCode(() -> CommandTable.checkArguments(command))

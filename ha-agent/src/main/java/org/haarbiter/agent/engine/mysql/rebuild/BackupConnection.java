@@ -110,7 +110,7 @@ final class BackupConnection implements AutoCloseable {
             BackupConnection connection = new BackupConnection(socket, tls);
             byte[] localNonce = newNonce();
             connection.sendGreeting(localNonce);
-            byte[] peerNonce = connection.readGreeting().nonceIfSameVersion("the donor's agent");
+            byte[] peerNonce = connection.readGreeting().nonceIfCompatible("the donor's agent");
             connection.out.write(proof(password, "recipient", server, localNonce, peerNonce));
             connection.out.flush();
             connection.verifyProof(proof(password, "donor", server, localNonce, peerNonce));
@@ -137,7 +137,7 @@ final class BackupConnection implements AutoCloseable {
             byte[] localNonce = newNonce();
             // Before the check, so that the recipient can report a mismatch too.
             connection.sendGreeting(localNonce);
-            byte[] peerNonce = greeting.nonceIfSameVersion("the recipient's agent");
+            byte[] peerNonce = greeting.nonceIfCompatible("the recipient's agent");
             connection.verifyProof(proof(password, "recipient", server, peerNonce, localNonce));
             connection.out.write(proof(password, "donor", server, peerNonce, localNonce));
             connection.out.flush();
@@ -188,8 +188,8 @@ final class BackupConnection implements AutoCloseable {
             this.nonce = nonce;
         }
 
-        byte[] nonceIfSameVersion(String peer) throws IOException {
-            if (formatVersion != FormatVersion.CURRENT) {
+        byte[] nonceIfCompatible(String peer) throws IOException {
+            if (!FormatVersion.isCompatiblePeer(formatVersion)) {
                 throw new IOException(FormatVersion.peerMismatch(peer, formatVersion));
             }
             return nonce;

@@ -14,6 +14,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutionException;
@@ -29,6 +30,7 @@ import org.haarbiter.agent.engine.mysql.MariadbEngine;
 import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
 import org.haarbiter.agent.engine.mysql.client.RebuildSettings;
 import org.haarbiter.agent.engine.mysql.client.ReplicationTls;
+import org.haarbiter.common.model.Hmac;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.net.FreeEndpoint;
 import org.haarbiter.common.protocol.FormatVersion;
@@ -95,6 +97,36 @@ class BackupConnectionTest {
         }
     }
 
+    /** The bytes are those of format version 1, and must not change. */
+    @Test
+    void servesRecipientOfNextFormatVersion() throws Exception {
+        try (ServerSocket listener = listen();
+                Socket socket = new Socket(SERVER.host(), listener.getLocalPort())) {
+            Future<?> donorResult = runAsDonor(() -> {
+                try (BackupConnection connection =
+                        BackupConnection.acceptRecipient(listener.accept(), SERVER, "secret", null)) {
+                    connection.send(BackupConnection.BINLOG_STATE, "0-1-5");
+                    return null;
+                }
+            });
+            byte[] nonce = new byte[32];
+            socket.setSoTimeout(15_000);
+            socket.getOutputStream()
+                    .write(ByteBuffer.allocate(42)
+                            .put("HACOPY".getBytes(StandardCharsets.US_ASCII))
+                            .putInt(FormatVersion.CURRENT + 1)
+                            .put(nonce)
+                            .array());
+            byte[] donorNonce = Arrays.copyOfRange(socket.getInputStream().readNBytes(42), 10, 42);
+            String key = "ha-arbiter copy\0secret";
+            socket.getOutputStream().write(Hmac.SHA256.of(key, "recipient\0" + SERVER + "\0", nonce, donorNonce));
+            assertThat(socket.getInputStream().readNBytes(32))
+                    .isEqualTo(Hmac.SHA256.of(key, "donor\0" + SERVER + "\0", nonce, donorNonce));
+            assertThat(socket.getInputStream().readAllBytes()).asHexString().isEqualTo("5300000005302D312D35");
+            donorResult.get(10, TimeUnit.SECONDS);
+        }
+    }
+
     @Test
     void rejectsWrongPassword() throws Exception {
         try (ServerSocket listener = listen()) {
@@ -121,7 +153,7 @@ class BackupConnectionTest {
 
     @Test
     void bothEndsReportFormatVersionMismatch() throws Exception {
-        int version = FormatVersion.CURRENT + 1;
+        int version = FormatVersion.CURRENT + 2;
         byte[] greeting = ByteBuffer.allocate(42)
                 .put("HACOPY".getBytes(StandardCharsets.US_ASCII))
                 .putInt(version)
