@@ -3,9 +3,12 @@ package org.haarbiter.common.formats;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Collection;
 import java.util.List;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.haarbiter.common.protocol.FormatVersion;
 
@@ -19,7 +22,39 @@ public final class ReleasedFormats {
 
     private static final Path ROOT = Path.of("src", "test", "resources", "formats");
 
+    /** The {@code @MethodSource} of a test that runs for each version that this build supports. */
+    public static final String VERSIONS = "org.haarbiter.common.formats.ReleasedFormats#versions";
+
+    /** Produces a file's content with this build. */
+    @FunctionalInterface
+    public interface Content {
+        /** The bytes of the file. */
+        byte[] produce() throws Exception;
+    }
+
     private ReleasedFormats() {}
+
+    /** The versions that this build supports. */
+    public static IntStream versions() {
+        return IntStream.rangeClosed(FormatVersion.OLDEST, FormatVersion.CURRENT);
+    }
+
+    /** Reads one version's generated file. With {@code -Dformats.rewrite=true}, that of this build's version is first produced. */
+    public static byte[] read(int version, String name, Content content) throws Exception {
+        Path file = ROOT.resolve(Integer.toString(version)).resolve(name);
+        if (version == FormatVersion.CURRENT && Boolean.getBoolean("formats.rewrite")) {
+            Files.createDirectories(file.resolveSibling(""));
+            Files.write(file, content.produce());
+        }
+        assertThat(file).as(ADVICE).exists();
+        return Files.readAllBytes(file);
+    }
+
+    /** As {@link #read}, for a file of lines. */
+    public static List<String> readLines(int version, String name, Collection<String> current) throws Exception {
+        byte[] file = read(version, name, () -> (String.join("\n", current) + "\n").getBytes(StandardCharsets.UTF_8));
+        return new String(file, StandardCharsets.UTF_8).lines().toList();
+    }
 
     /** The file or directory of this name in the directory of this build's version. It need not exist. */
     public static Path current(String name) {
