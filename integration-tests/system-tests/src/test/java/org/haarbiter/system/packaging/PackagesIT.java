@@ -1,22 +1,19 @@
 package org.haarbiter.system.packaging;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.haarbiter.system.packaging.RollingRestart.MEMBERS;
+import static org.haarbiter.system.packaging.RollingRestart.TIMEOUT;
+import static org.haarbiter.system.packaging.RollingRestart.WRITES;
 
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.TreeMap;
-import org.haarbiter.common.api.StatusView;
 import org.haarbiter.system.RootPrivileges;
-import org.haarbiter.testkit.ChildProcess;
-import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.SqlServer;
-import org.haarbiter.testkit.WriteHistory;
 import org.haarbiter.testkit.WriteWorkload;
 import org.haarbiter.testkit.cluster.CommandOutput;
 import org.haarbiter.testkit.cluster.TestCluster;
@@ -29,10 +26,6 @@ import org.junit.jupiter.api.io.TempDir;
 /** Tests the Debian packages and the archives that {@code mvn -Ppackages package} builds. */
 @Tag("restarts")
 class PackagesIT {
-    private static final Duration TIMEOUT = Duration.ofMinutes(1);
-    private static final int MEMBERS = 3;
-    private static final int WRITES = 200;
-
     @Test
     void packagesHaveExpectedContentsAndPermissions(@TempDir Path workDir) throws Exception {
         for (Path deb : PackageRoot.debs()) {
@@ -132,10 +125,10 @@ class PackagesIT {
                     PackageRoot.runChecked(root.resolve("usr/lib/ha-arbiter/" + component + "/bin/archive-classes.sh")
                             .toString());
                 }
-                rollingRestart(
+                RollingRestart.run(
                         cluster,
                         load,
-                        root.resolve(""),
+                        root.resolve("usr/sbin"),
                         cluster.masters().names(),
                         cluster.servers().sqlGroup().servers());
                 assertThat(CommandOutput.run(hactl(root, cluster)).combined())
@@ -150,10 +143,10 @@ class PackagesIT {
                 Files.writeString(conffile, "HA_ARBITER_NICENESS=-5\n");
                 root.install(upgrades);
                 assertThat(conffile).hasContent("HA_ARBITER_NICENESS=-5");
-                rollingRestart(
+                RollingRestart.run(
                         cluster,
                         load,
-                        root.resolve(""),
+                        root.resolve("usr/sbin"),
                         List.of(cluster.masters().awaitLeader(TIMEOUT)),
                         List.of(primary));
             }
@@ -185,66 +178,5 @@ class PackagesIT {
 
     private static String commandLine(long pid) throws IOException {
         return Files.readString(Path.of("/proc/" + pid + "/cmdline")).replace('\0', ' ');
-    }
-
-    /** Masters first, one after the other, and then the agents, as docs/how-to/install.md says. */
-    private static void rollingRestart(
-            TestCluster cluster, WriteWorkload load, Path root, List<String> masters, List<? extends SqlServer> servers)
-            throws IOException {
-        Map<String, Long> failures = failedWrites(load);
-        String primary = cluster.awaitSteady(TIMEOUT).name();
-        int switches = cluster.api().switches(TestCluster.GROUP).size();
-        Path binDir = root.resolve("usr").resolve("sbin");
-        long start = System.nanoTime();
-        for (String master : masters) {
-            ChildProcess oldProcess = cluster.master(master);
-            cluster.masters().upgrade(master, binDir.resolve("ha-master"));
-            assertThat(oldProcess.exitCode()).as("exit code of " + master).isEqualTo(143);
-            awaitCaughtUp(cluster, master);
-        }
-        for (SqlServer server : servers) {
-            ChildProcess oldProcess = cluster.agent(server.name());
-            cluster.agents().upgrade(server.name(), binDir.resolve("ha-agent"));
-            assertThat(oldProcess.exitCode())
-                    .as("exit code of the agent of " + server.name())
-                    .isEqualTo(143);
-            cluster.api().awaitRecovered(TestCluster.GROUP, MEMBERS, TIMEOUT);
-            // An agent hands over at least half a lease only if a leader has responded to it since the last restart.
-            load.awaitAcknowledged(load.history().ids().size() + WRITES, TIMEOUT);
-        }
-        WriteHistory history = load.history().between(start, System.nanoTime());
-        System.out.printf(
-                "masters %s and %d agents restarted from %s in %d ms; longest write outage %.0f ms%n",
-                masters, servers.size(), root, (System.nanoTime() - start) / 1_000_000, history.maxGapMillis());
-        assertThat(failedWrites(load)).as("writes that failed").isEqualTo(failures);
-        assertThat(cluster.awaitSteady(TIMEOUT).name()).isEqualTo(primary);
-        assertThat(cluster.api().switches(TestCluster.GROUP))
-                .as("switches in the audit log")
-                .hasSize(switches);
-    }
-
-    /** Excludes DNS timeouts, which occur on two busy cores and which clients retry. */
-    private static Map<String, Long> failedWrites(WriteWorkload load) {
-        Map<String, Long> failures = new TreeMap<>(load.failures());
-        failures.keySet().removeIf(failure -> failure.startsWith("lookup: "));
-        return failures;
-    }
-
-    private static void awaitCaughtUp(TestCluster cluster, String master) {
-        cluster.masters().awaitLeader(TIMEOUT);
-        Polling.await(master + " has caught up", TIMEOUT)
-                .pollInterval(Duration.ofMillis(5))
-                .untilAsserted(() -> {
-                    StatusView leader = cluster.api().status();
-                    StatusView local =
-                            cluster.api().localStatus(cluster.masters().adminAddress(master));
-                    assertThat(leader != null
-                                    && local != null
-                                    && !leader.leader().isEmpty()
-                                    && local.leader().equals(leader.leader())
-                                    && local.appliedIndex() >= leader.appliedIndex())
-                            .as("the leader has %s, this master has %s", leader, local)
-                            .isTrue();
-                });
     }
 }
