@@ -102,21 +102,8 @@
           <exclusion><groupId>redis.clients.authentication</groupId><artifactId>*</artifactId></exclusion>
         </exclusions>
       </dependency>
-      <dependency><groupId>redis.clients.authentication</groupId><artifactId>redis-authx-core</artifactId><version>0.1.1-beta2</version></dependency>
       <dependency><groupId>io.lettuce</groupId><artifactId>lettuce-core</artifactId><version>7.7.0.RELEASE</version></dependency>
       <dependency><groupId>org.redisson</groupId><artifactId>redisson</artifactId><version>4.7.0</version></dependency>
-      <dependency>
-        <groupId>com.google.guava</groupId><artifactId>guava</artifactId><version>33.5.0-jre</version>
-        <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
-      </dependency>
-      <dependency>
-        <groupId>org.apache.commons</groupId><artifactId>commons-lang3</artifactId><version>3.18.0</version>
-        <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
-      </dependency>
-      <dependency>
-        <groupId>commons-codec</groupId><artifactId>commons-codec</artifactId><version>1.13</version>
-        <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
-      </dependency>
       <dependency><groupId>dnsjava</groupId><artifactId>dnsjava</artifactId><version>3.7.1</version></dependency>
       <dependency>
         <groupId>com.mysql</groupId><artifactId>mysql-connector-j</artifactId><version>26.10.0</version>
@@ -130,7 +117,6 @@
         <groupId>org.mariadb.jdbc</groupId><artifactId>mariadb-java-client</artifactId><version>3.5.11</version>
         <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
       </dependency>
-      <dependency><groupId>com.zaxxer</groupId><artifactId>HikariCP</artifactId><version>7.1.0</version></dependency>
       <dependency><groupId>org.springframework</groupId><artifactId>spring-context</artifactId><version>6.2.19</version></dependency>
       <dependency><groupId>com.github.freva</groupId><artifactId>ascii-table</artifactId><version>1.8.0</version></dependency>
       <dependency><groupId>io.prometheus</groupId><artifactId>simpleclient</artifactId><version>${simpleclient.version}</version></dependency>
@@ -483,17 +469,13 @@ fi
                     <exclude>io.netty:netty-all</exclude>
                     <exclude>org.projectlombok:lombok</exclude>
                     <!-- Versions with published vulnerabilities. Add new ones here; the build fails until they are gone. -->
-                    <exclude>com.alibaba.fastjson2:fastjson2:[,2.0.63)</exclude>
                     <exclude>com.fasterxml.jackson.core:jackson-core:[,2.22.2)</exclude>
                     <exclude>com.fasterxml.jackson.core:jackson-databind:[,2.22.2)</exclude>
                     <exclude>com.google.protobuf:protobuf-java:[,4.28.2)</exclude>
                     <exclude>com.mysql:mysql-connector-j:[,9.3.0)</exclude>
                     <exclude>commons-io:commons-io:[,2.14.0)</exclude>
                     <exclude>dnsjava:dnsjava:[,3.6.0)</exclude>
-                    <!-- Contains a relocated copy of logback 1.3.5. -->
-                    <exclude>io.github.aliyunmq:rocketmq-logback-classic</exclude>
                     <exclude>io.netty:*:[,${netty.version})</exclude>
-                    <exclude>io.opentelemetry:opentelemetry-api:[,1.62.0)</exclude>
                     <exclude>org.apache.commons:commons-lang3:[,3.18.0)</exclude>
                     <exclude>org.assertj:assertj-core:[,3.27.7)</exclude>
                     <exclude>org.bouncycastle:*:[,1.85)</exclude>

@@ -14,4 +14,10 @@
     <module>benchmarks</module>
     <module>system-tests</module>
   </modules>
+
+  <dependencyManagement>
+    <dependencies>
+      <dependency><groupId>com.zaxxer</groupId><artifactId>HikariCP</artifactId><version>7.1.0</version></dependency>
+    </dependencies>
+  </dependencyManagement>
 </project>

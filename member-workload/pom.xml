@@ -17,13 +17,15 @@
     <opentelemetry.version>1.68.0</opentelemetry.version>
   </properties>
 
-  <!-- The libraries that the arbiter does not need. The parent manages those that other modules use too, even transitively. -->
+  <!-- The parent manages only libraries that the arbiter uses too. Nothing here affects the versions in the arbiter's packages. -->
   <dependencyManagement>
     <dependencies>
       <dependency>
         <groupId>org.postgresql</groupId><artifactId>postgresql</artifactId><version>42.7.13</version>
         <exclusions><exclusion><groupId>org.checkerframework</groupId><artifactId>checker-qual</artifactId></exclusion></exclusions>
       </dependency>
+      <dependency><groupId>com.zaxxer</groupId><artifactId>HikariCP</artifactId><version>7.1.0</version></dependency>
+      <dependency><groupId>redis.clients.authentication</groupId><artifactId>redis-authx-core</artifactId><version>0.1.1-beta2</version></dependency>
       <dependency><groupId>org.hdrhistogram</groupId><artifactId>HdrHistogram</artifactId><version>2.2.2</version></dependency>
       <!-- The client needs only these. Its declared dependencies would add netty-all, an old JSON library and 80 more. -->
       <dependency>
@@ -44,6 +46,18 @@
       </dependency>
       <dependency>
         <groupId>com.alibaba.fastjson2</groupId><artifactId>fastjson2</artifactId><version>2.0.64</version>
+        <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
+      </dependency>
+      <dependency>
+        <groupId>com.google.guava</groupId><artifactId>guava</artifactId><version>33.5.0-jre</version>
+        <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
+      </dependency>
+      <dependency>
+        <groupId>org.apache.commons</groupId><artifactId>commons-lang3</artifactId><version>3.18.0</version>
+        <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
+      </dependency>
+      <dependency>
+        <groupId>commons-codec</groupId><artifactId>commons-codec</artifactId><version>1.13</version>
         <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
       </dependency>
       <dependency>
@@ -132,6 +146,27 @@
   <build>
     <plugins>
       <plugin><groupId>org.apache.maven.plugins</groupId><artifactId>maven-dependency-plugin</artifactId></plugin>
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId><artifactId>maven-enforcer-plugin</artifactId>
+        <executions>
+          <execution>
+            <id>rules</id>
+            <configuration>
+              <rules>
+                <bannedDependencies>
+                  <!-- Versions with published vulnerabilities, in addition to the parent's. -->
+                  <excludes combine.children="append">
+                    <exclude>com.alibaba.fastjson2:fastjson2:[,2.0.63)</exclude>
+                    <!-- Contains a relocated copy of logback 1.3.5. -->
+                    <exclude>io.github.aliyunmq:rocketmq-logback-classic</exclude>
+                    <exclude>io.opentelemetry:opentelemetry-api:[,1.62.0)</exclude>
+                  </excludes>
+                </bannedDependencies>
+              </rules>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
     </plugins>
   </build>
 
