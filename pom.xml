@@ -321,6 +321,7 @@
               <id>rpm</id><phase>package</phase><goals><goal>rpm</goal></goals>
               <configuration>
                 <packageName>${package.name}</packageName>
+                <version>${package.sortable-version}</version>
                 <outputFileName>${package.name}-${package.version}-1.noarch.rpm</outputFileName>
                 <description>Automatic failover for MySQL, MariaDB, Redis and Elasticsearch. See /usr/share/doc/${package.name}/how-to/install.md.</description>
                 <license>Apache-2.0</license>
@@ -490,6 +491,30 @@ fi
   </build>
 
   <profiles>
+    <profile>
+      <!-- The modules' profiles of this name build the files of a release. -->
+      <id>packages</id>
+      <build>
+        <plugins>
+          <plugin>
+            <!-- dpkg and RPM sort 1.0.0~rc.1 before 1.0.0. File names keep the hyphen, because release hosts rename files with a tilde. -->
+            <groupId>org.codehaus.mojo</groupId><artifactId>build-helper-maven-plugin</artifactId><version>3.6.2</version>
+            <executions>
+              <execution>
+                <id>sortable-version</id><goals><goal>regex-property</goal></goals>
+                <configuration>
+                  <name>package.sortable-version</name>
+                  <value>${package.version}</value>
+                  <regex>-</regex>
+                  <replacement>~</replacement>
+                  <failIfNoMatch>false</failIfNoMatch>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
     <profile>
       <!-- The build of demo.sh, bench.sh and chaos.sh: no test sources and no static analysis. -->
       <id>quick</id>

@@ -41,8 +41,8 @@ maven_package() {
   local log=$1 line
   shift
   mkdir -p "${log%/*}"
-  # Maven copies each build's libraries but leaves other versions in place, which Java would also load. The stamps go with them.
-  rm -rf "$home"/{*,*/*}/target/{lib,.built,rpm-root,ha-arbiter-*/}
+  # Maven leaves other versions of the jars and libraries in place, which Java would load. The stamps go with them.
+  rm -rf "$home"/{*,*/*}/target/{*.jar,lib,.built,rpm-root,ha-arbiter-*/}
   (cd "$home" && mvn -B -ntp -Dstyle.color=never -DskipTests "$@" package) </dev/null 2>&1 | tee "$log" | while IFS= read -r line; do
     [[ ! $line =~ Building\ jar:\ .*/([a-z-]+)-[0-9][^/]*[0-9]\.jar$ ]] || echo "    built ${BASH_REMATCH[1]} ($SECONDS s)"
   done || {

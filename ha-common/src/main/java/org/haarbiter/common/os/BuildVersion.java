@@ -8,7 +8,7 @@ import java.util.Properties;
 
 /** The version of HA Arbiter that this process runs. Maven writes it into {@code version.properties}. */
 public final class BuildVersion {
-    /** The project version, such as {@code 0.1.0}. */
+    /** The project version, such as {@code 1.2.0} or {@code 1.2.0-rc.1}. */
     public static final String VERSION = read();
 
     private BuildVersion() {}

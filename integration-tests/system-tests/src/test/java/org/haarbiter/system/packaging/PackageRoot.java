@@ -7,7 +7,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import org.haarbiter.common.os.BuildVersion;
 import org.haarbiter.testkit.Checkout;
 import org.haarbiter.testkit.cluster.CommandOutput;
 
@@ -29,15 +31,17 @@ final class PackageRoot {
         Files.createDirectories(root.resolve("etc"));
     }
 
-    /** Finds a package or an archive in a module's {@code target} directory. */
+    /** Finds a package or an archive of this version in a module's {@code target} directory, which may have others too. */
     static Path artifact(String module, String prefix, String suffix) throws IOException {
         Path target = Checkout.root().resolve(module).resolve("target");
+        String pattern = Pattern.quote(prefix) + "\\D*" + Pattern.quote(BuildVersion.VERSION) + "(_all|-1\\.noarch)?"
+                + Pattern.quote(suffix);
         try (Stream<Path> files = Files.list(target)) {
-            return files.filter(file -> file.getFileName().toString().startsWith(prefix)
-                            && file.getFileName().toString().endsWith(suffix))
+            return files.filter(file -> file.getFileName().toString().matches(pattern))
                     .findFirst()
-                    .orElseThrow(() -> new IllegalStateException("no " + prefix + "*" + suffix + " in " + target
-                            + ": run 'mvn -Ppackages -DskipTests package' first"));
+                    .orElseThrow(() -> new IllegalStateException(
+                            "no " + prefix + "*" + suffix + " of version " + BuildVersion.VERSION + " in " + target
+                                    + ": run 'mvn -Ppackages -DskipTests package' first"));
         }
     }
 

@@ -23,6 +23,7 @@ import java.util.Set;
 import java.util.stream.Stream;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipFile;
+import org.haarbiter.common.os.BuildVersion;
 import org.haarbiter.system.RootPrivileges;
 import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.cluster.WorkDirectories;
@@ -122,6 +123,25 @@ class ReleasePackagesIT {
                         .lines()
                         .filter(line -> line.startsWith("-") && !line.endsWith("/bin/postinst ")))
                 .containsExactlyInAnyOrderElementsOf(expected);
+    }
+
+    @ParameterizedTest
+    @FieldSource("MODULES")
+    void preReleaseSortsBeforeItsRelease(String module) throws Exception {
+        String deb = PackageRoot.artifact(module, "ha-arbiter-", ".deb").toString();
+        String rpm = PackageRoot.artifact(module, "ha-arbiter-", ".rpm").toString();
+        String version =
+                PackageRoot.runChecked("dpkg-deb", "--field", deb, "Version").strip();
+        assertThat(version.replace('~', '-')).isEqualTo(BuildVersion.VERSION);
+        assertThat(PackageRoot.runChecked("rpm", "--query", "--queryformat", "%{VERSION}", "--package", rpm))
+                .isEqualTo(version);
+
+        String release = BuildVersion.VERSION.replaceFirst("-.*", "");
+        boolean preRelease = !release.equals(BuildVersion.VERSION);
+        PackageRoot.runChecked("dpkg", "--compare-versions", version, preRelease ? "lt" : "eq", release);
+        assertThat(PackageRoot.runChecked(
+                        "rpm", "--eval", "%{lua:print(rpm.vercmp('" + version + "', '" + release + "'))}"))
+                .isEqualToIgnoringNewLines(preRelease ? "-1" : "0");
     }
 
     /** The container runs Debian, so RPM's database has neither Java nor any other dependency. */
