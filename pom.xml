@@ -1,13 +1,27 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <project xmlns="http://maven.apache.org/POM/4.0.0"
          xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
-         xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 http://maven.apache.org/xsd/maven-4.0.0.xsd">
+         xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 http://maven.apache.org/xsd/maven-4.0.0.xsd"
+         child.project.url.inherit.append.path="false">
   <modelVersion>4.0.0</modelVersion>
   <groupId>org.haarbiter</groupId>
   <artifactId>ha-arbiter</artifactId>
   <version>0.1.0</version>
   <packaging>pom</packaging>
   <name>HA Arbiter</name>
+  <description>Automatic failover for MySQL, MariaDB, Redis and Elasticsearch.</description>
+  <url>${repository.url}</url>
+
+  <licenses>
+    <license><name>Apache-2.0</name><url>https://www.apache.org/licenses/LICENSE-2.0.txt</url><distribution>repo</distribution></license>
+  </licenses>
+  <developers>
+    <developer><id>maintainers</id><name>The HA Arbiter maintainers</name><url>${repository.url}</url></developer>
+  </developers>
+  <scm child.scm.connection.inherit.append.path="false" child.scm.url.inherit.append.path="false">
+    <connection>scm:git:${repository.url}</connection>
+    <url>${repository.url}</url>
+  </scm>
 
   <modules>
     <module>ha-common</module>
@@ -21,6 +35,8 @@
   </modules>
 
   <properties>
+    <!-- The HTTPS address of the public Git repository. There is none yet, and Maven Central requires one. -->
+    <repository.url/>
     <maven.compiler.release>17</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <project.build.outputTimestamp>2026-11-21T00:00:00Z</project.build.outputTimestamp>

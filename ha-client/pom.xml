@@ -6,6 +6,7 @@
   <parent><groupId>org.haarbiter</groupId><artifactId>ha-arbiter</artifactId><version>0.1.0</version></parent>
   <artifactId>ha-client</artifactId>
   <name>HA Arbiter: JDBC client</name>
+  <description>A JDBC driver that keeps MySQL and MariaDB connections on the primary of an HA Arbiter group.</description>
 
   <properties>
     <maven.compiler.release>11</maven.compiler.release>
@@ -18,4 +19,49 @@
     <dependency><groupId>org.mariadb.jdbc</groupId><artifactId>mariadb-java-client</artifactId><scope>provided</scope></dependency>
     <dependency><groupId>org.springframework</groupId><artifactId>spring-context</artifactId><scope>provided</scope></dependency>
   </dependencies>
+
+  <profiles>
+    <profile>
+      <!-- The files for Maven Central; docs/contributing/releasing.md. -->
+      <id>packages</id>
+      <build>
+        <plugins>
+          <plugin>
+            <!-- A POM without the parent, which is not published, and without the parent's repository, which is a directory of the checkout. -->
+            <groupId>org.codehaus.mojo</groupId><artifactId>flatten-maven-plugin</artifactId><version>1.7.3</version>
+            <executions>
+              <execution>
+                <id>pom</id><phase>package</phase><goals><goal>flatten</goal></goals>
+                <configuration>
+                  <flattenMode>ossrh</flattenMode>
+                  <pomElements><repositories>remove</repositories></pomElements>
+                  <outputDirectory>${project.build.directory}</outputDirectory>
+                  <flattenedPomFilename>${project.build.finalName}.pom</flattenedPomFilename>
+                  <updatePomFile>false</updatePomFile>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId><artifactId>maven-source-plugin</artifactId><version>3.3.1</version>
+            <executions><execution><id>sources</id><goals><goal>jar-no-fork</goal></goals></execution></executions>
+          </plugin>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId><artifactId>maven-javadoc-plugin</artifactId><version>3.11.3</version>
+            <executions>
+              <execution>
+                <id>javadoc</id><goals><goal>jar</goal></goals>
+                <configuration>
+                  <doclint>all,-missing</doclint>
+                  <locale>en</locale>
+                  <notimestamp>true</notimestamp>
+                  <bottom>Licensed under the Apache License, Version 2.0.</bottom>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+  </profiles>
 </project>

@@ -193,7 +193,7 @@ if [ "${#selection[@]}" -eq 0 ]; then
   pending=(gate/system gate/unit gate/engines)
   needs=(mysql mariadb redis bind knot prometheus systemd)
   # The join runs on hosts that install the Debian packages.
-  options=(-Ppackages -Drpm.skip -Dcyclonedx.skip)
+  options=(-Ppackages -Drpm.skip -Dcyclonedx.skip -Dflatten.skip -Dmaven.source.skip -Dmaven.javadoc.skip)
   rm -rf "$output/gate"
 else
   for name in "${selection[@]}"; do
