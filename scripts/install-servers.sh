@@ -463,6 +463,9 @@ install_systemd() {
   on_path redis-sentinel >/dev/null || apt_install redis-sentinel
   # ReleasePackagesIT installs the RPMs in a container.
   on_path rpm >/dev/null || apt_install rpm
+  # SignedReleaseIT creates keys, and serves an APT repository with Python.
+  on_path gpg >/dev/null && on_path gpg-agent >/dev/null || apt_install gnupg
+  [ -x /usr/bin/python3 ] || apt_install python3
   # PlannedStopContract reinstalls the servers' packages.
   on_path dpkg-repack >/dev/null || apt_install dpkg-repack
 }

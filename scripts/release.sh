@@ -2,38 +2,64 @@
 # Builds the files of a release from the current commit; docs/contributing/releasing.md describes the procedure.
 set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/prepare.sh"
+. "$home/scripts/signing.sh"
 
 usage() {
   cat <<'EOF'
-usage: scripts/release.sh [--verify]
+usage: scripts/release.sh [--verify] [--key FILE]
+       scripts/release.sh --key FILE --sign DIRECTORY
 
 Builds the current commit, and writes these files to target/release: for the master, the agent, hactl and the member service,
-a Debian package, an RPM, an archive and a CycloneDX SBOM; and SHA256SUMS. Each package serves both amd64 and arm64.
-Runs no tests, and rejects uncommitted changes.
+a Debian package, an RPM, an archive and a CycloneDX SBOM; ha-client's jars and POM; and SHA256SUMS. Each package serves both amd64
+and arm64. Runs no tests, uploads nothing, and rejects uncommitted changes.
 
-  --verify  Build again with another directory, time zone, locale and umask, and fail unless all files are identical.
+  --verify          Build again with another directory, time zone, locale and umask, and fail unless all files are identical.
+  --key FILE        Sign with this secret key, the output of 'gpg --export-secret-keys', which must have no passphrase. The directory
+                    then is an APT repository, and has a bundle of ha-client for Maven Central.
+  --sign DIRECTORY  Build nothing, and sign the files of an earlier build.
 EOF
 }
 
-verify=false
-for option in "$@"; do
-  case $option in
+verify=false key= built=
+while [ $# -gt 0 ]; do
+  case $1 in
     --verify) verify=true ;;
+    --key)
+      key=${2:-}
+      [ -n "$key" ] || die "--key needs a file"
+      shift
+      ;;
+    --sign)
+      built=${2:-}
+      [ -n "$built" ] || die "--sign needs a directory"
+      shift
+      ;;
     -h | --help)
       usage
       exit 0
       ;;
-    *) die "unknown option '$option' (expected --verify, --help or no option)" ;;
+    *) die "unknown option '${1%%[[:space:]]*}' (expected --verify, --key FILE, --sign DIRECTORY or --help)" ;;
   esac
+  shift
 done
+if [ -n "$built" ]; then
+  [ -n "$key" ] || die "--sign needs --key"
+  ! $verify || die "--sign builds nothing, so it cannot be combined with --verify"
+fi
+
+need_build_tools
+work=$(mktemp -d)
+trap 'forget_key; rm -rf "$work"' EXIT
+[ -z "$key" ] || load_key "$key"
+if [ -n "$built" ]; then
+  sign_release "$built"
+  exit 0
+fi
 
 cd "$home"
 commit=$(git rev-parse --verify HEAD) || die "$home must be a Git checkout, because a release is built from a commit"
 changes=$(git status --porcelain)
 [ -z "$changes" ] || die "a release is built from a commit, so commit or remove these changes first:"$'\n'"$changes"
-need_build_tools
-work=$(mktemp -d)
-trap 'rm -rf "$work"' EXIT
 
 # build_release NAME: builds a fresh copy of the commit, and collects its files in $work/NAME.
 build_release() (
@@ -43,14 +69,14 @@ build_release() (
   mkdir -p "$source" "$work/$1" "$home/target"
   git -c tar.umask=022 archive "$commit" | tar -x -C "$source"
   cd "$source"
-  mvn -B -ntp -Ppackages -DskipTests -pl ha-master,ha-agent,ha-cli,member-workload -am package </dev/null >"$log" 2>&1 || {
+  mvn -B -ntp -Ppackages -DskipTests -pl ha-master,ha-agent,ha-cli,ha-client,member-workload -am package </dev/null >"$log" 2>&1 || {
     tail -n 40 "$log" >&2
     die "the build failed; its full output is in $log"
   }
-  cp ./*/target/ha-arbiter-*.{deb,rpm,tar.gz,cdx.json} "$work/$1"
+  cp ./*/target/ha-arbiter-*.{deb,rpm,tar.gz,cdx.json} ha-client/target/ha-client-*.{jar,pom} "$work/$1"
   cd "$work/$1"
   export LC_ALL=C
-  sha256sum ha-arbiter-* >SHA256SUMS
+  sha256sum ha-* >SHA256SUMS
 )
 
 say "building $commit"
@@ -70,6 +96,7 @@ if $verify; then
   fi
   say "both builds are identical"
 fi
+[ -z "$key" ] || sign_release "$work/first"
 rm -rf target/release
 mv "$work/first" target/release
 cat target/release/SHA256SUMS
