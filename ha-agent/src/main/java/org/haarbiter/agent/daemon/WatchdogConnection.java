@@ -65,7 +65,8 @@ final class WatchdogConnection implements AutoCloseable {
                     (int) ProcessHandle.current().pid(),
                     Files.readSymbolicLink(Path.of("/proc/self/ns/pid")) + ","
                             + Files.readSymbolicLink(Path.of("/proc/self/ns/net")),
-                    digest(member + " " + timing.leaseMillis() + " " + virtualIps),
+                    digest(member + " " + timing.leaseMillis() + " " + timing.heartbeatIntervalMillis() + " "
+                            + virtualIps),
                     BuildVersion.VERSION.replace(' ', '-'),
                     digest(member + timing + settings.server()));
         }

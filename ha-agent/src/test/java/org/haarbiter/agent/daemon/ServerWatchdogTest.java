@@ -122,7 +122,7 @@ class ServerWatchdogTest {
     void guardsAgentOfAnotherReleaseWithTheSameMemberAndLease() throws Exception {
         Hello own = Hello.of(settings);
         String start = "agent " + agent.pid() + " " + own.namespaces() + " ";
-        assertThat(own.settings()).isEqualTo("458d5bd2-6610-3251-b3a0-20f381715013");
+        assertThat(own.settings()).isEqualTo("09a2d54f-d548-3928-8faa-84a7dca793f6");
         assertThat(Objects.requireNonNull(Hello.parse(start + own.settings() + " " + own.build() + " other"))
                         .hasSettingsOf(own))
                 .isFalse();

@@ -72,7 +72,8 @@ public record Roster(
     }
 
     /**
-     * The inverse of {@link #toText}. It ignores unknown facts and further values: a later release may have stored the roster before a rollback.
+     * The inverse of {@link #toText}. It ignores lines that begin with {@code +}, which are for the additions of later releases: one of
+     * them may have stored the roster before a rollback.
      *
      * @throws IllegalArgumentException if a line is invalid
      */
@@ -82,26 +83,25 @@ public record Roster(
         TreeMap<String, MasterAddresses> masters = new TreeMap<>();
         TreeMap<String, HostPort> removed = new TreeMap<>();
         TreeSet<String> revoked = new TreeSet<>();
-        for (Iterator<String> lines = text.lines().iterator(); lines.hasNext(); ) {
-            String[] values = lines.next().split(",", -1);
-            int required = switch (values[0]) {
-                case "master" -> 8;
-                case "removed" -> 3;
-                default -> 2;
-            };
-            if (values.length < required || !values[0].matches("[a-z-]+")) {
-                throw new IllegalArgumentException("invalid line (must be a kind of fact, and its values)");
-            }
-            switch (values[0]) {
-                case "version" -> version = Long.parseLong(values[1]);
-                case "master" ->
-                    masters.put(
-                            values[1],
-                            MasterAddresses.parse(values[2], values[3], values[4], values[5], values[6], values[7]));
-                case "removed" -> removed.put(values[1], HostPort.parse(values[2]));
-                case "revoked" -> revoked.add(values[1]);
-                case "write-name" -> writeName = values[1];
-                default -> {}
+        for (Iterator<String> lines =
+                        text.lines().filter(line -> !line.startsWith("+")).iterator();
+                lines.hasNext(); ) {
+            String[] values = lines.next().split(",", 9);
+            if (values[0].equals("version") && values.length == 2) {
+                version = Long.parseLong(values[1]);
+            } else if (values[0].equals("master") && values.length == 8) {
+                masters.put(
+                        values[1],
+                        MasterAddresses.parse(values[2], values[3], values[4], values[5], values[6], values[7]));
+            } else if (values[0].equals("removed") && values.length == 3) {
+                removed.put(values[1], HostPort.parse(values[2]));
+            } else if (values[0].equals("revoked") && values.length == 2) {
+                revoked.add(values[1]);
+            } else if (values[0].equals("write-name") && values.length == 2) {
+                writeName = values[1];
+            } else {
+                throw new IllegalArgumentException(
+                        "invalid line (must be a version, a master, a revoked key or the write name)");
             }
         }
         return new Roster(version, masters, removed, revoked, writeName);

@@ -154,11 +154,8 @@ class MessageFormatTest {
     @Test
     void rosterIgnoresWhatLaterVersionsAdd() {
         String roster = "version,7\nmaster,m1,m1:7101,m1:7201,m1:7301,north,,\n";
-        assertThat(Roster.parse("version,7,added\nadded,1\nmaster,m1,m1:7101,m1:7201,m1:7301,north,,,added\n")
-                        .toText())
-                .isEqualTo(roster);
-        assertThatThrownBy(() -> Roster.parse("master,m1")).isInstanceOf(IllegalArgumentException.class);
-        assertThatThrownBy(() -> Roster.parse("\0\0\0")).isInstanceOf(IllegalArgumentException.class);
+        assertThat(Roster.parse("+added,1\n" + roster).toText()).isEqualTo(roster);
+        assertThatThrownBy(() -> Roster.parse("revoked,0arevoked,1b")).isInstanceOf(IllegalArgumentException.class);
     }
 
     private static byte[] samples() throws IOException {

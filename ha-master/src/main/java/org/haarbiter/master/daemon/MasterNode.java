@@ -732,7 +732,7 @@ public final class MasterNode implements AutoCloseable {
             metrics.onApplied(before, after, MasterLoop.newEvents(before, after), isLeader);
             audit.offer(after.recentEvents());
             if (after.formatVersion() > before.formatVersion()) {
-                log.onFormatActive(after.formatVersion());
+                log.onFormatActive(after.formatVersion(), before.formatVersion() != FormatVersion.NONE);
             }
             onRoster(after.enrollments().roster());
             followSharedSettings(after);

@@ -408,12 +408,11 @@ public final class MasterLoop implements LogListener, AutoCloseable {
                 for (Runnable event = inbox.poll(); event != null; event = inbox.poll()) {
                     event.run();
                     if (++events % MAX_EVENTS_PER_BATCH == 0) {
+                        runOverflow();
                         confirmLeadership();
                     }
                 }
-                for (int waiting = overflow.size(); waiting > 0; waiting--) {
-                    overflow.remove().run();
-                }
+                runOverflow();
                 if (slotMayBeFree) {
                     slotMayBeFree = false;
                     decideAll();
@@ -446,6 +445,12 @@ public final class MasterLoop implements LogListener, AutoCloseable {
                 observer.onFatalError("the decision loop failed: " + ErrorText.of(e), e);
                 return;
             }
+        }
+    }
+
+    private void runOverflow() {
+        for (int waiting = overflow.size(); waiting > 0; waiting--) {
+            overflow.remove().run();
         }
     }
 

@@ -107,6 +107,7 @@ public final class JraftNode implements ReplicatedLog {
     private final AtomicBoolean closed = new AtomicBoolean();
     private final AtomicBoolean savingSnapshot = new AtomicBoolean();
     private final List<HostPort> joiningMembers = new CopyOnWriteArrayList<>();
+    private final AtomicBoolean snapshotOwed = new AtomicBoolean();
     private final AtomicBoolean leaderKnown = new AtomicBoolean();
     private final AtomicReference<@Nullable Transfer> transfer = new AtomicReference<>();
 
@@ -188,6 +189,7 @@ public final class JraftNode implements ReplicatedLog {
         pollWhileLogIsEmpty();
         timers.scheduleWithFixedDelay(
                 this::adaptTimeout, ADAPT_INTERVAL_MILLIS, ADAPT_INTERVAL_MILLIS, TimeUnit.MILLISECONDS);
+        timers.scheduleWithFixedDelay(this::saveOwedSnapshot, 1, 1, TimeUnit.SECONDS);
         diskMonitor.start(this::checkDisk, DISK_CHECK_MILLIS);
     }
 
@@ -494,17 +496,19 @@ public final class JraftNode implements ReplicatedLog {
     }
 
     /**
-     * Records the active format version in the data directory. After an activation it also saves a snapshot, because the next release cannot
-     * read the entries before it. Any thread; does not block.
+     * Records the active format version in the data directory. Any thread; does not block.
+     *
+     * @param raised true if the log or its snapshot has an earlier version. A snapshot must then replace them, because the next release
+     *     cannot read that version
      */
-    public void onFormatActive(int version) {
+    public void onFormatActive(int version, boolean raised) {
         activeFormatVersion = version;
+        snapshotOwed.compareAndSet(false, raised);
         try {
             snapshotExecutor.execute(() -> {
                 try {
                     if (!closed.get() && Objects.requireNonNull(directory).raiseFormatVersion(version, settings)) {
                         LOG.info("format version {} is active", version);
-                        saveSnapshot();
                     }
                 } catch (RaftStartException e) {
                     reportFatalError(ErrorText.of(e), e);
@@ -517,13 +521,21 @@ public final class JraftNode implements ReplicatedLog {
 
     private void saveSnapshot() {
         NodeImpl raftNode = node;
-        if (raftNode != null && logOpen && !closed.get() && savingSnapshot.compareAndSet(false, true)) {
+        if (raftNode != null && !closed.get() && savingSnapshot.compareAndSet(false, true)) {
+            boolean owed = snapshotOwed.getAndSet(false);
             raftNode.snapshot(status -> {
                 savingSnapshot.set(false);
                 if (!status.isOk()) {
+                    snapshotOwed.compareAndSet(false, owed);
                     LOG.info("no snapshot was saved: {}", status);
                 }
             });
+        }
+    }
+
+    private void saveOwedSnapshot() {
+        if (snapshotOwed.get()) {
+            saveSnapshot();
         }
     }
 

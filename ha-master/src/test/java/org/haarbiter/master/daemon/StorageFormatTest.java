@@ -121,7 +121,7 @@ class StorageFormatTest {
         Listener listener = new Listener();
         try (JraftNode node = new JraftNode(MasterNode.raftSettings(settings(), null), listener)) {
             node.start();
-            node.onFormatActive(listener.state.formatVersion());
+            node.onFormatActive(listener.state.formatVersion(), false);
             long term = listener.leaderTerm.get(TIMEOUT_SECONDS, TimeUnit.SECONDS);
             node.propose(codec.entry(entry), term).get(TIMEOUT_SECONDS, TimeUnit.SECONDS);
         }

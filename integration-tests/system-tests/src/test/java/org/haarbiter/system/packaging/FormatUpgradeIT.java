@@ -6,10 +6,14 @@ import static org.haarbiter.system.packaging.RollingRestart.TIMEOUT;
 import static org.haarbiter.system.packaging.RollingRestart.WRITES;
 
 import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.haarbiter.common.api.EventView;
 import org.haarbiter.common.api.StatusView;
 import org.haarbiter.common.protocol.FormatVersion;
@@ -129,6 +133,21 @@ class FormatUpgradeIT {
                         + cluster.agent(server.name()).pid();
                 Polling.await("the log records that " + message, TIMEOUT)
                         .until(() -> newEvents().contains(message));
+            }
+            for (String master : cluster.masters().names()) {
+                Path directory = cluster.spec().workDir().resolve(master).resolve("raft");
+                Polling.await(master + " has a snapshot in the new format", TIMEOUT)
+                        .until(() -> {
+                            try (Stream<Path> files = Files.walk(directory.resolve("snapshots"))) {
+                                List<Path> states = files.filter(file -> file.endsWith("state"))
+                                        .toList();
+                                return states.size() == 1
+                                        && Files.readString(states.get(0), StandardCharsets.ISO_8859_1)
+                                                .contains("{\"formatVersion\":" + NEXT);
+                            } catch (NoSuchFileException | UncheckedIOException e) {
+                                return false; // a snapshot is being replaced
+                            }
+                        });
             }
             Polling.await("the upgrade is finished", TIMEOUT)
                     .untilAsserted(() -> assertThat(problems()).isNotEmpty().doesNotContain("UPGRADE_UNFINISHED"));
