@@ -208,7 +208,7 @@ final class AgentUpdate {
             if (needed) {
                 throw new JoinException(
                         (moves ? "Another address needs a new certificate." : "The agent has no valid certificate.")
-                                + " Add the address and the token that 'hactl token create " + layout.group()
+                                + " Add a master's HOST:PORT and the token that 'hactl token create " + layout.group()
                                 + "' prints.");
             }
             return;

@@ -536,7 +536,8 @@ abstract class MasterSetup implements Callable<Integer> {
         void finish(MasterHost host, MasterSettings settings) throws IOException, InterruptedException, JoinException {
             host.start(settings.name(), () -> host.tls().roster().masters().containsKey(settings.name()), out);
             if (settings.masters().size() == 2) {
-                out.println("\nJoin a third master next: two masters tolerate the failure of neither.");
+                out.println(
+                        "\nUnless a third master is joining, join one next: two masters tolerate the failure of neither.");
             }
         }
     }
