@@ -445,11 +445,15 @@ final class GroupTracker {
         if (adopted != null || !settings.stamps().isEnabled()) {
             return;
         }
-        // An outsider blocks the adoption of a group that these masters have lost, but only while it reports.
+        // An outsider blocks the adoption of a group that these masters have lost, but only while it reports. A pending
+        // agent is ignored,
+        // but a master that has not applied its enrollment yet records its reports.
         SortedSet<String> outsiders = epochs.outsiders();
         for (String member : epochs.stamps().keySet()) {
             if ((!isPlanned(state, member) && !epochs.provesEpochAbove(state.lastEpochOf(name), member))
-                    || (outsiders.contains(member) && !hasReportedSince(member, beforeNanos))) {
+                    || (!hasReportedSince(member, beforeNanos)
+                            && (outsiders.contains(member)
+                                    || state.enrollments().isPending(name, member)))) {
                 forget(member);
             }
         }

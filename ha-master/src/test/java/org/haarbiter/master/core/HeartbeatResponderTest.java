@@ -15,9 +15,11 @@ import org.haarbiter.common.model.PeerLeaseStatus;
 import org.haarbiter.common.model.ReplicationStatus;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ServerStatus;
+import org.haarbiter.common.model.StampAuthenticator;
 import org.haarbiter.common.model.VirtualIpStatus;
 import org.haarbiter.common.model.WatchdogStatus;
 import org.haarbiter.common.model.position.ReplicationProtocol;
+import org.haarbiter.master.core.enrollment.Enrollments;
 import org.haarbiter.master.core.observed.DefaultPolicies;
 import org.haarbiter.master.core.observed.FailoverCooldown;
 import org.haarbiter.master.core.observed.HookTimeouts;
@@ -26,6 +28,7 @@ import org.haarbiter.master.core.observed.MassFailureSettings;
 import org.haarbiter.master.core.observed.QuorumLossPolicy;
 import org.haarbiter.master.core.observed.RuleSettings;
 import org.haarbiter.master.core.state.ClusterState;
+import org.haarbiter.master.core.state.EnrollmentEntries;
 import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.QuorumTopology;
 import org.junit.jupiter.api.Test;
@@ -106,6 +109,45 @@ class HeartbeatResponderTest {
         assertThat(tracker.reports()).isEmpty();
         assertThat(tracker.sinceReportsCleared(new Leadership(1, 0, 0)).listeningSinceNanos())
                 .isEqualTo(900);
+    }
+
+    @Test
+    void pendingAgentThatReportedBeforeTheLogWasReplayedIsForgotten() {
+        RuleSettings plain = arbiter.settings();
+        GroupTracker tracker = new GroupTracker(
+                "g",
+                new RuleSettings(
+                        200,
+                        400,
+                        10,
+                        100,
+                        plain.waits(),
+                        plain.policies(),
+                        plain.onQuorumLoss(),
+                        plain.massFailure(),
+                        plain.cooldown(),
+                        10_000,
+                        plain.hooks(),
+                        plain.rebuilds(),
+                        StampAuthenticator.of("secret")));
+        for (String member : List.of("a", "evil")) {
+            tracker.recordHeartbeat(ClusterState.empty(), new Heartbeat(1, 1, 0, report(member, "process")), 900, 0);
+        }
+        ClusterState state = new EnrollmentEntries.TokenCreated(
+                        new Enrollments.Token("fleet", "00", "*", "", List.of(), 2, 99, "me"), "rollout", 1)
+                .applyTo(ClusterState.empty(), 1);
+        state = new EnrollmentEntries.CertificateIssued(
+                        new Enrollments.Holder("g", "evil", List.of("key"), List.of("evil"), 99, null, false),
+                        "fleet",
+                        "10.0.0.2",
+                        1)
+                .applyTo(state, 2);
+
+        // An agent with a company's certificate may have the same name, and keeps reporting.
+        tracker.expireAgents(state, 900);
+        assertThat(tracker.reports()).containsOnlyKeys("a", "evil");
+        tracker.expireAgents(state, 901);
+        assertThat(tracker.reports()).containsOnlyKeys("a");
     }
 
     @Test
