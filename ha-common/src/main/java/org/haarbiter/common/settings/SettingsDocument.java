@@ -219,7 +219,10 @@ public record SettingsDocument(SortedMap<String, String> values) {
             return null;
         }
         try {
-            Node node = new Compose(LoadSettings.builder().build())
+            // Nested aliases would expand a short value beyond the heap.
+            Node node = new Compose(LoadSettings.builder()
+                            .setMaxAliasesForCollections(0)
+                            .build())
                     .composeString(value)
                     .orElse(null);
             // {group} is a template, not a key without a value.

@@ -78,6 +78,12 @@ class SettingsDocumentTest {
     }
 
     @Test
+    void valueWithNestedAliasesIsNotExpanded() {
+        String value = "[&a [x, x], &b [*a, *a], [*b, *b]]";
+        assertThat(SettingsDocument.EMPTY.with("key", value).values()).containsEntry("key", value);
+    }
+
+    @Test
     void rejectsMalformedInput() {
         for (String key : List.of("", "a.", "a..b", "a=b", "\"a", "a\nb", "a.".repeat(20) + "a")) {
             assertThatThrownBy(() -> SettingsDocument.EMPTY.with(key, "1"), "%s", key)

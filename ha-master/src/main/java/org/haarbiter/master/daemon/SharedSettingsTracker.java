@@ -15,6 +15,7 @@ import java.util.stream.Stream;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.model.text.TextSanitizer;
 import org.haarbiter.common.settings.SettingsDocument;
 import org.haarbiter.common.settings.SettingsException;
@@ -113,10 +114,10 @@ final class SharedSettingsTracker {
         try {
             read = SettingsReader.text("settings", document.toYaml())
                     .readLeniently(root -> SharedSettings.read(root, local));
-        } catch (SettingsException | IllegalArgumentException e) {
+        } catch (RuntimeException | StackOverflowError e) {
             // The entry is committed, so every master would stop here at every start.
             return new SettingsReader.Checked<>(
-                    read(SettingsDocument.EMPTY, local).settings(), List.of(String.valueOf(e.getMessage())), List.of());
+                    read(SettingsDocument.EMPTY, local).settings(), List.of(ErrorText.of(e)), List.of());
         }
         SharedSettings.Dns dns = read.settings().dns();
         // An unknown key is from a later release, and must not turn DNS off during an upgrade or after a rollback.

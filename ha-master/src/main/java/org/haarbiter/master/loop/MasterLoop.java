@@ -440,7 +440,7 @@ public final class MasterLoop implements LogListener, AutoCloseable {
                     observer.onFatalError("the decision loop was interrupted", e);
                 }
                 return;
-            } catch (RuntimeException e) {
+            } catch (RuntimeException | Error e) {
                 LOG.error("the decision loop failed", e);
                 observer.onFatalError("the decision loop failed: " + ErrorText.of(e), e);
                 return;

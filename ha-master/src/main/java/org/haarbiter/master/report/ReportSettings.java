@@ -38,7 +38,7 @@ public record ReportSettings(
     private static final Pattern TARGET = Pattern.compile("[5-9][0-9](\\.[0-9]{1,5})?");
     private static final Pattern SCHEDULE = Pattern.compile("daily|weekly|monthly");
     private static final Pattern ADDRESS =
-            Pattern.compile("[A-Za-z0-9_+='-]+(\\.[A-Za-z0-9_+='-]+)*@[A-Za-z0-9-]+(\\.[A-Za-z0-9-]+)*");
+            Pattern.compile("[A-Za-z0-9_+='-]+(\\.[A-Za-z0-9_+='-]+)*+@[A-Za-z0-9-]+(\\.[A-Za-z0-9-]+)*+");
     private static final String ADDRESS_EXPECTED = "a mail address such as dba@example.com";
 
     public ReportSettings {

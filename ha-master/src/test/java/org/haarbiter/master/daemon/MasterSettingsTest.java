@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
+import java.util.concurrent.FutureTask;
 import java.util.regex.Pattern;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
@@ -90,6 +91,16 @@ class MasterSettingsTest {
                     .as(key)
                     .isEqualTo(key.equals("dns.added-later"));
         }
+    }
+
+    @Test
+    void longValuesNeedLittleStack() throws Exception {
+        String name = "a.".repeat(2_000) + "a";
+        FutureTask<SharedSettings> read = new FutureTask<>(() -> shared(
+                "console: {links: {Logs: 'http://%s'}, address: 'https://%s'}\nreports: {mail: {server: 'a:25', from: '%s@%s', to: [a@b]}}"
+                        .formatted("a".repeat(1_000), name, name, name)));
+        new Thread(null, read, "small-stack", 256 << 10).start();
+        assertThat(read.get().console().links()).containsKey("Logs");
     }
 
     @Test
