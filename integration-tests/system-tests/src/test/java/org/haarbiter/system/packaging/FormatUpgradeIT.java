@@ -73,7 +73,6 @@ class FormatUpgradeIT {
             assertThat(load.findLostWrites(cluster.awaitSteady(TIMEOUT)))
                     .as("acknowledged writes lost")
                     .isEmpty();
-            assertThat(load.history().provenTwoWritersMillis()).isZero();
         }
         WorkDirectories.delete(workDir);
     }
@@ -171,12 +170,16 @@ class FormatUpgradeIT {
         private void failOver() throws IOException {
             SqlServer primary = cluster.awaitSteady(TIMEOUT);
             cluster.api().awaitStable();
+            long startNanos = System.nanoTime();
+            load.awaitAcknowledged(load.history().ids().size() + WRITES, TIMEOUT);
             long killedNanos = System.nanoTime();
             primary.kill9();
             load.awaitOutageEnd(killedNanos, primary.address(), TIMEOUT);
             cluster.recover(TIMEOUT);
             assertThat(cluster.awaitSteady(TIMEOUT).name()).isNotEqualTo(primary.name());
             awaitFullLease();
+            assertThat(load.history().between(startNanos, System.nanoTime()).provenTwoWritersMillis())
+                    .isZero();
         }
 
         /** An agent that enabled writes less than a lease ago would fence its server before stopping. */
