@@ -1,5 +1,6 @@
 package org.haarbiter.bench;
 
+import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.Closeable;
 import java.io.IOException;
 import java.net.Socket;
@@ -11,9 +12,11 @@ import java.security.Security;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.EnumMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.TreeMap;
 import java.util.concurrent.Callable;
 import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.common.api.AdminCommand;
@@ -95,6 +98,12 @@ public final class ApplicationsBench implements Callable<Integer> {
     @Option(names = "--watchers")
     private int watchers;
 
+    @Option(names = "--json", description = "print the results of the faults as one JSON object on the last line")
+    private boolean json;
+
+    /** By fault and route. */
+    private final Map<String, Map<String, Object>> values = new LinkedHashMap<>();
+
     private final Path hostsFile;
     private TestCluster cluster;
     private VirtualNetwork.Node host;
@@ -166,6 +175,9 @@ public final class ApplicationsBench implements Callable<Integer> {
             } else {
                 measureFaults();
             }
+        }
+        if (json) {
+            System.out.println(new ObjectMapper().writeValueAsString(values));
         }
         return violations == 0 ? 0 : 1;
     }
@@ -305,7 +317,7 @@ public final class ApplicationsBench implements Callable<Integer> {
         return cluster.topology().network().dropUntilClosed(side, others, true, 100);
     }
 
-    private static void print(
+    private void print(
             Fault fault,
             Route route,
             BankApplication bank,
@@ -335,14 +347,20 @@ public final class ApplicationsBench implements Callable<Integer> {
                 .mapToLong(read -> read.startNanos() - resumedNanos)
                 .max()
                 .orElse(0);
+        String routeName = route.name().toLowerCase(Locale.ROOT).replace('_', '-');
+        long outageMillis =
+                Math.round(bank.outageMillis(before.get(before.size() - 1).endNanos(), endNanos));
+        values.computeIfAbsent(fault.label(), label -> new LinkedHashMap<>())
+                .put(
+                        routeName,
+                        new TreeMap<>(Map.of(
+                                "outage_ms", outageMillis, "failed", bank.failures(), "resumed", !after.isEmpty())));
         System.out.printf(
                 Locale.ROOT,
                 "%-11s %-18s %14s %7d %8d %14s %9d ms %7.1f ms%n",
                 fault.label(),
-                route.name().toLowerCase(Locale.ROOT).replace('_', '-'),
-                (after.isEmpty() ? "> " : "")
-                        + Math.round(
-                                bank.outageMillis(before.get(before.size() - 1).endNanos(), endNanos)) + " ms",
+                routeName,
+                (after.isEmpty() ? "> " : "") + outageMillis + " ms",
                 bank.failures(),
                 bank.attempts().stream()
                         .filter(attempt -> attempt.outcome() == Outcome.UNKNOWN)

@@ -105,6 +105,9 @@ public final class MemberBench implements Callable<Integer> {
     @Option(names = "--throughput-only", description = "measure only the requests per second of service CPU time")
     private boolean throughputOnly;
 
+    @Option(names = "--lookups-only", description = "as --throughput-only, for lookups by account alone")
+    private boolean lookupsOnly;
+
     @Option(names = "--idle-only", description = "measure only the CPU time of an idle service, for each of --shards")
     private boolean idleOnly;
 
@@ -133,8 +136,9 @@ public final class MemberBench implements Callable<Integer> {
             System.err.println("--rounds " + rounds + " (must be 1 or more)");
             return CommandLine.ExitCode.USAGE;
         }
+        throughputOnly |= lookupsOnly;
         if (idleOnly && (throughputOnly || beside != null)) {
-            System.err.println("--idle-only cannot be combined with --throughput-only or --beside");
+            System.err.println("--idle-only cannot be combined with --throughput-only, --lookups-only or --beside");
             return CommandLine.ExitCode.USAGE;
         }
         if (beside != null) {
@@ -143,7 +147,9 @@ public final class MemberBench implements Callable<Integer> {
                 System.err.println("--beside " + beside + " has no scripts/member (must be a built checkout)");
                 return CommandLine.ExitCode.USAGE;
             }
-            results.put("other_requests_per_cpu_second", MemberThroughput.measure(launcher.toString(), rounds));
+            results.put(
+                    "other_requests_per_cpu_second",
+                    MemberThroughput.measure(launcher.toString(), rounds, lookupsOnly));
         }
         String member = Checkout.launcher("member");
         if (idleOnly) {
@@ -151,7 +157,7 @@ public final class MemberBench implements Callable<Integer> {
                 results.put("idle_cpu_ms_per_second_" + count, MemberThroughput.measureIdle(member, count, rounds));
             }
         } else {
-            results.put("requests_per_cpu_second", MemberThroughput.measure(member, rounds));
+            results.put("requests_per_cpu_second", MemberThroughput.measure(member, rounds, lookupsOnly));
         }
         if (!throughputOnly && !idleOnly) {
             measureManagedGroup();

@@ -33,7 +33,7 @@ import org.haarbiter.testkit.cluster.WorkDirectories;
 
 /**
  * Saturates the member service with one kind of request at a time, and divides the requests by the CPU time of its
- * process, without JIT compilation. This depends less than the request rate on the share of the machine that clients
+ * process, with JIT compilation. This depends less than the request rate on the share of the machine that clients
  * and servers take.
  */
 final class MemberThroughput {
@@ -69,9 +69,11 @@ final class MemberThroughput {
     /**
      * Measures the build behind a {@code member} launcher on new servers. Prints the results and returns them.
      *
-     * @param rounds the measurements per kind of request, 1 or more; the best counts, because the first ones warm up
+     * @param rounds the measurements per kind of request, 1 or more; all count, although the first ones warm up
+     * @param lookupsOnly true to leave out the reads and bindings
      */
-    static Map<String, Object> measure(String launcher, int rounds) throws IOException, SQLException {
+    static Map<String, Object> measure(String launcher, int rounds, boolean lookupsOnly)
+            throws IOException, SQLException {
         System.out.println("requests per second of service CPU time, " + launcher + ":");
         Path workDir = WorkDirectories.createTemporary("ha-arbiter-member-cost-");
         try (UnmanagedMemberStack stack = new UnmanagedMemberStack(workDir)) {
@@ -87,7 +89,7 @@ final class MemberThroughput {
             }
             ChildProcess service = serve(stack, launcher);
             try {
-                return new MemberThroughput(service.pid(), rounds).run();
+                return new MemberThroughput(service.pid(), rounds).run(lookupsOnly);
             } catch (CompletionException e) {
                 throw new IOException("a request failed; the service's log ends with: " + service.logTail(), e);
             }
@@ -153,7 +155,7 @@ final class MemberThroughput {
         return millis;
     }
 
-    private Map<String, Object> run() throws IOException {
+    private Map<String, Object> run(boolean lookupsOnly) throws IOException {
         String[] members = new String[MEMBERS];
         send(
                 0,
@@ -166,6 +168,9 @@ final class MemberThroughput {
                 i -> "PUT " + members[i % MEMBERS] + "/accounts/login/user-" + i % MEMBERS,
                 (i, response) -> {});
         measureRounds("lookups_by_account", 4 * MEMBERS, i -> "GET /accounts/login/user-" + i % MEMBERS);
+        if (lookupsOnly) {
+            return results;
+        }
         measureRounds("reads_by_id", 4 * MEMBERS, i -> "GET " + members[i % MEMBERS]);
         measureRounds(
                 "binds_and_unbinds",
@@ -179,6 +184,7 @@ final class MemberThroughput {
         List<Long> rates = new ArrayList<>();
         AtomicInteger cached = new AtomicInteger();
         int sent = 0;
+        double startSeconds = ProcessStats.cpuSeconds(servicePid);
         for (int round = 0; round < rounds; round++) {
             awaitCompilation();
             double before = serviceSeconds();
@@ -195,10 +201,12 @@ final class MemberThroughput {
             }
             rates.add(Math.round((sent - sentBefore) / seconds));
         }
-        results.put(name, Collections.max(rates));
+        long rate = Math.round(sent / (ProcessStats.cpuSeconds(servicePid) - startSeconds));
+        results.put(name, rate);
+        results.put(name + "_best_round_without_jit", Collections.max(rates));
         System.out.printf(
-                "  %-20s %,7d (best of %s; %.0f %% from the cache)%n",
-                name.replace('_', ' '), Collections.max(rates), rates, 100.0 * cached.get() / sent);
+                "  %-20s %,7d (each round without JIT compilation: %s; %.0f %% from the cache)%n",
+                name.replace('_', ' '), rate, rates, 100.0 * cached.get() / sent);
     }
 
     /** Under saturation the compiler gets so little CPU time that warming up would take minutes. */

@@ -1,5 +1,6 @@
 package org.haarbiter.bench;
 
+import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.sql.Connection;
@@ -8,9 +9,12 @@ import java.sql.Statement;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Objects;
+import java.util.TreeMap;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
@@ -89,6 +93,12 @@ public final class SurviveBench implements Callable<Integer> {
     @Option(names = "--leader-site")
     private String leaderSite = "west";
 
+    @Option(names = "--json", description = "print the results as one JSON array on the last line")
+    private boolean json;
+
+    /** One element for each delay. */
+    private final List<Map<String, Object>> results = new ArrayList<>();
+
     private final AtomicLong nextId = new AtomicLong(1);
 
     /** Exits with 1 after a failover without a fault or a lost write, and with 2 for invalid arguments. */
@@ -134,6 +144,9 @@ public final class SurviveBench implements Callable<Integer> {
                 measure(cluster, delayMillis);
             }
         }
+        if (json) {
+            System.out.println(new ObjectMapper().writeValueAsString(results));
+        }
         return 0;
     }
 
@@ -149,6 +162,9 @@ public final class SurviveBench implements Callable<Integer> {
         SqlServer primary = cluster.awaitSteady(TIMEOUT);
         cluster.masters().transferLeadership(masterOfLeaderSite(), TIMEOUT);
         commit(cluster, primary, THROUGHPUT_CONNECTIONS, WARM_UP);
+        Map<String, Object> values = new LinkedHashMap<>();
+        values.put("round_trip_ms", delayMillis);
+        results.add(values);
         for (Policy policy : Policy.values()) {
             cluster.api()
                     .command(new AdminCommand.SetPolicy(
@@ -174,6 +190,10 @@ public final class SurviveBench implements Callable<Integer> {
             long startNanos = System.nanoTime();
             int commits = commit(cluster, primary, THROUGHPUT_CONNECTIONS, Duration.ofSeconds(seconds))
                     .size();
+            double commitsPerSecond = commits * 1e9 / (System.nanoTime() - startNanos);
+            values.put(
+                    policy.name().toLowerCase(Locale.ROOT),
+                    new TreeMap<>(Map.of("commit_ms", latency, "commits_per_second", commitsPerSecond)));
             System.out.printf(
                     Locale.ROOT,
                     "%7d ms  %-12s  %19.2f %8.2f  %21.0f%n",
@@ -181,16 +201,18 @@ public final class SurviveBench implements Callable<Integer> {
                     policy.name().toLowerCase(Locale.ROOT),
                     latency.median(),
                     latency.p99(),
-                    commits * 1e9 / (System.nanoTime() - startNanos));
+                    commitsPerSecond);
             requireNoFailover(cluster);
             cluster.api().await(TestCluster.GROUP, "has caught up", TIMEOUT, policy::isInEffect);
         }
         cluster.masters().transferLeadership(masterOfLeaderSite(), TIMEOUT);
+        double outageMillis = loseSite(cluster, primary);
+        values.put("outage_ms", outageMillis);
         System.out.printf(
                 Locale.ROOT,
                 "%7d ms  no failover without a fault; outage after the loss of north: %.0f ms%n",
                 delayMillis,
-                loseSite(cluster, primary));
+                outageMillis);
         cluster.awaitSteady(TIMEOUT);
         SwitchView failover = cluster.api().switches(TestCluster.GROUP).get(0);
         System.out.printf(

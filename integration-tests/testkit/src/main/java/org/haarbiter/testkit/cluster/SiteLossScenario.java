@@ -53,10 +53,9 @@ public final class SiteLossScenario {
             throws IOException, SQLException, InterruptedException, ExecutionException {
         TestClusterSpec spec = new TestClusterSpec(
                 TestClusterSpec.Engine.MARIADB, 2, workDir, false, 3, profile, "lossless", masterSettings);
-        // On loopback the lost hosts answer every probe, and the probes of hundreds of agents would saturate the
-        // machine.
-        Timing timing = SettingsReader.text("timing", "profile: " + profile + "\nsuspicion-timeout-millis: 0")
-                .read(Timing::read);
+        // The replicas' probes are on, as shipped. On loopback the lost hosts still answer them, so they cost CPU time
+        // without shortening the detection.
+        Timing timing = SettingsReader.text("timing", "profile: " + profile).read(Timing::read);
         try (TestCluster cluster = TestCluster.open(spec);
                 InMemoryGroups shards = new InMemoryGroups(cluster, groups, timing)) {
             awaitAll(
