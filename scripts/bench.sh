@@ -10,9 +10,8 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
                                  [--fault kill|hang|partition|power-loss|switchover] [--client dns|vip|any|sentinel] [--members N] [--rate WRITES_PER_SECOND] [--wait REPLICAS]
                                  [--profile fast|normal|wan] [--warm] [--nodes N] [--embedded-dns] [--baseline script|containers] [--watchers N] [--json]
        scripts/bench.sh applications [--engine mysql|mariadb] [--fault switchover,kill,hang,power-loss,partition] [--tuned] [--limit SECONDS]
-                                     [--route dns,vip,haproxy,ha-client,ha-client-commits] [--switchovers N] [--watchers N]
-       scripts/bench.sh peers [--peer NAME,...] [--engine mysql|redis] [--settings NAME,...] [--fault kill,hang,partition,power-loss] [--runs N]
-                              [--orchestrator PATH] [--results FILE [--report-only]] [--chart FILE] [--page FILE] [--json]
+                                     [--route dns,vip,haproxy,ha-client,ha-client-commits] [--switchovers N] [--watchers N] [--json]
+       scripts/bench.sh peers [--peer NAME,...] [--engine mysql|mariadb|redis] [--settings NAME,...] [--fault kill,hang,power-loss,partition,pause] [--json]
        scripts/bench.sh masters [--runs N] [--load-seconds N] [--profile fast|normal|wan] [--json]
        scripts/bench.sh idle [--engine mysql|mariadb] [--profile fast|normal|wan] [--shared GROUPS] [--settle SECONDS] [--seconds SECONDS] [--json]
        scripts/bench.sh faults [--rounds N] [--seed S] [--scenario NAME]... [--engine mysql|mariadb|redis]
@@ -24,14 +23,14 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
        scripts/bench.sh redis-cluster [--runs N]
        scripts/bench.sh site [--groups N] [--profile fast|normal|wan] [--json]
        scripts/bench.sh site --return [--groups N] [--profile fast|normal|wan]
-       scripts/bench.sh survive [--engine mysql|mariadb] [--delays 0,2,30] [--seconds N] [--leader-site north|south|west]
+       scripts/bench.sh survive [--engine mysql|mariadb] [--delays 0,2,30] [--seconds N] [--leader-site north|south|west] [--json]
        scripts/bench.sh fleet [--groups N] [--masters 1|3] [--seconds N] [--runs N] [--watchers N] [--json] [FLEET OPTION]...
        scripts/bench.sh mass-failure [--groups N] [--fault join,upgrade,kills,site] [--masters 1|3] [--sentinel] [FLEET OPTION]...
        scripts/bench.sh growth [--groups 1,10,100,1000,2500] [--runs N] [--chart FILE] [FLEET OPTION]...
        scripts/bench.sh dns [--names N] [--seconds N] [--rounds N] [--rate QUERIES_PER_SECOND] [--only NAME,...] [--java-flags FLAGS] [--json]
        scripts/bench.sh dns --conformance [--server embedded|BIND|Knot|PowerDNS] [--packets N] [--seed N]
        scripts/bench.sh dns-propagation [--runs N] [--profile fast|normal|wan] [--json]
-       scripts/bench.sh member [--runs N] [--shards 16,1000] [--beside CHECKOUT] [--throughput-only | --idle-only] [--rounds N] [--seconds N] [--json]
+       scripts/bench.sh member [--runs N] [--shards 16,1000] [--beside CHECKOUT] [--throughput-only | --lookups-only | --idle-only] [--rounds N] [--seconds N] [--json]
        scripts/bench.sh migration [--members N] [--json]
        scripts/bench.sh simulate [--seeds N] [--from N] [--step N] [--seed N] [--groups N]
        scripts/bench.sh fuzz [--inputs N] [--seed N]
@@ -52,16 +51,11 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
                --baseline containers
                                 Repeat the runs with the same group of three in the containers of compose.yaml, with sidecar agents.
                --watchers N     Repeat the runs while N clients poll the group's status.
-  peers      Runs the arbiter and its peers on the same servers, with the same client and faults (needs root; about 40 minutes). The
-             names are arbiter, sentinel, redis-cluster, mha, group-replication and orchestrator. Each peer runs at its defaults and
-             tuned. Prints one table of outages, acknowledged writes lost and time with two writers, in which a peer that is not
-             installed is "not run". Exits with 1 if a run fails, or if the arbiter cannot run or breaks a guarantee.
-               --orchestrator PATH
-                                The orchestrator program, which is not installed for you.
+  peers      Runs the arbiter and its peers on the same servers, through the same faults, each with its usual client (needs root; about
+             30 minutes). The names are arbiter, sentinel, mha, group-replication and orchestrator, which is not installed for you:
+             set HA_ORCHESTRATOR to its absolute path. The fault pause stops the primary's host for 1 s. Prints the outage, the
+             acknowledged writes lost and the time with two writers. Exits with 1 if a run fails or the arbiter breaks a guarantee.
                --settings NAME  defaults, tuned, or for Sentinel also tuned-min-replicas.
-               --results FILE   Keep the results in this JSON file. A run replaces only what it measures; --report-only measures nothing.
-               --chart FILE     Write the chart as SVG.
-               --page FILE      Replace the table of peers in this Markdown page.
   masters    Times N elections (default 10), after the second master starts and after the leader is killed. Then counts leader
              changes while all CPUs are busy for 180 s (--load-seconds).
   idle       Prints the CPU time and memory of each master and agent of an idle group. With --shared, one more agent process
@@ -113,7 +107,7 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
   member     Kills the primary under the member service (docs/member-service/design.md) N times (default 1; later runs are warm).
              Compares its clients' outage with that of plain clients, the cost of a binding and a read with a plain insert and select,
              and the latency with few and with many shards. It first measures the lookups, reads and bindings per second of service
-             CPU time, with --beside also for another built checkout.
+             CPU time, including JIT compilation, with --beside also for another built checkout.
   migration  Migrates N members (default 1,000,000) from PostgreSQL under load. Kills the copy, a service instance and the MySQL
              primary, and restarts PostgreSQL. Prints the longest time without a binding, and exits with 1 if any was lost.
   simulate   Runs the arbiter's cores through N simulated histories with faults, and checks the invariants in each. With --groups,
@@ -181,23 +175,10 @@ case $command in
     ;;
   peers)
     need_build_tools
-    if [[ " $* " != *" --report-only "* ]]; then
-      "$home/scripts/install-servers.sh" mysql redis bind >&2
-      "$home/scripts/install-servers.sh" mysql-8 mha >&2 || say "continuing without the peers that could not be installed" >&2
-    fi
-    build >&2
-    # The benchmark runs in the checkout, and these paths are relative to the caller's directory.
-    arguments=()
-    while [ $# -gt 0 ]; do
-      if [[ $1 =~ ^--(orchestrator|results|chart|page)$ ]] && [ $# -gt 1 ]; then
-        arguments+=("$1" "$(realpath -m -- "$2")")
-        shift
-      else
-        arguments+=("$1")
-      fi
-      shift
-    done
-    run_java benchmarks org.haarbiter.bench.peers.PeersBench ${arguments[@]+"${arguments[@]}"}
+    "$home/scripts/install-servers.sh" mysql mariadb redis bind >&2
+    "$home/scripts/install-servers.sh" mysql-8 mha >&2 || say "continuing without the peers that could not be installed" >&2
+    build
+    run_java benchmarks org.haarbiter.bench.peers.PeersBench "$@"
     ;;
   masters)
     need_build_tools

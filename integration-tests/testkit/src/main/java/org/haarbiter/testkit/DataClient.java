@@ -11,6 +11,8 @@ import org.haarbiter.testkit.HistoryChecker.Writer;
  * one thread, but any thread may abort it.
  */
 public interface DataClient {
+    /** The sorted set in which Redis stores the IDs. */
+    String REDIS_KEY = "app:writes";
 
     /** A client that writes by JDBC into {@code app.writes}. */
     static DataClient jdbc() {

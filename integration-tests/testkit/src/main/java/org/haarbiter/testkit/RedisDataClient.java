@@ -28,7 +28,7 @@ import redis.clients.jedis.params.ZRangeParams;
  */
 record RedisDataClient(int replicas, int waitMillis, ClientBehavior behavior) implements DataClient {
 
-    private static final String KEY = "app:writes";
+    private static final String KEY = REDIS_KEY;
 
     /**
      * Returns a short retry delay, because rejecting a write is cheap for Redis. The measured time to find a writable

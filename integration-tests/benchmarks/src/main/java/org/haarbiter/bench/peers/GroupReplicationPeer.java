@@ -2,17 +2,22 @@ package org.haarbiter.bench.peers;
 
 import java.io.IOException;
 import java.sql.Connection;
+import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.sql.Statement;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.UUID;
 import java.util.stream.Collectors;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.testkit.Jdbc;
 import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.SqlServer;
 import org.haarbiter.testkit.TestAccount;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec.Engine;
+import org.jspecify.annotations.Nullable;
 
 /** MySQL Group Replication in single-primary mode. */
 record GroupReplicationPeer(boolean tuned) implements PeerSystem {
@@ -34,7 +39,7 @@ record GroupReplicationPeer(boolean tuned) implements PeerSystem {
     }
 
     @Override
-    public TestCluster start(Testbed testbed) throws IOException, SQLException {
+    public ClientRoute.Factory start(Testbed testbed) throws IOException, SQLException {
         TestCluster cluster = testbed.startServers(List.of(
                 "offline_mode=OFF",
                 "plugin_load_add=group_replication.so",
@@ -70,7 +75,40 @@ record GroupReplicationPeer(boolean tuned) implements PeerSystem {
         Polling.await("all members are online", Testbed.START_TIMEOUT)
                 .pollInterval(Duration.ofMillis(200))
                 .until(() -> Integer.parseInt(primary.queryAsRoot(online)) == servers.size());
-        return cluster;
+        return host ->
+                new ProxyRoute(host, primary.address(), testbed.closeLater(new MembershipLookup(servers.get(1))));
+    }
+
+    /** Reads the primary from the group's membership, as MySQL Router does, on a member that no fault affects. */
+    private static final class MembershipLookup implements ProxyRoute.Lookup, AutoCloseable {
+        private final SqlServer member;
+        private volatile @Nullable Connection connection;
+
+        MembershipLookup(SqlServer member) {
+            this.member = member;
+        }
+
+        @Override
+        public Optional<HostPort> primary() throws SQLException {
+            Connection current = connection;
+            if (current == null || current.isClosed()) {
+                current = Jdbc.connect(Jdbc.url(member.address(), TestAccount.ROOT, 500, 500));
+                connection = current;
+            }
+            try (Statement statement = current.createStatement();
+                    ResultSet rows = statement.executeQuery("SELECT member_host, member_port FROM"
+                            + " performance_schema.replication_group_members WHERE member_role = 'PRIMARY'")) {
+                return rows.next() ? Optional.of(new HostPort(rows.getString(1), rows.getInt(2))) : Optional.empty();
+            }
+        }
+
+        @Override
+        public void close() throws SQLException {
+            Connection current = connection;
+            if (current != null) {
+                current.abort(Runnable::run);
+            }
+        }
     }
 
     private static String groupAddress(SqlServer server) {

@@ -3,7 +3,6 @@ package org.haarbiter.bench.peers;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.sql.SQLException;
 import java.time.Duration;
 import java.util.List;
 import org.haarbiter.testkit.ChildProcess;
@@ -14,9 +13,10 @@ import org.haarbiter.testkit.TestAccount;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec.Engine;
 
-/** The manager of Master High Availability. With GTIDs it needs no SSH. It has no scripts that fence or route. */
+/** The manager of Master High Availability. With GTIDs it needs no SSH. Its script redirects the clients, and fences nothing. */
 record MhaPeer(boolean tuned) implements PeerSystem {
     private static final String MANAGER = "masterha_manager";
+    private static final int DEFAULT_PING_SECONDS = 3;
 
     /** Runs the manager with its version parser replaced: under Perl 5.22 and newer, that of 0.58 dies on a version of three numbers. */
     private static final String LAUNCHER = """
@@ -50,7 +50,7 @@ record MhaPeer(boolean tuned) implements PeerSystem {
     }
 
     @Override
-    public TestCluster start(Testbed testbed) throws IOException, SQLException {
+    public ClientRoute.Factory start(Testbed testbed) throws Exception {
         // MHA looks for the applier's old state names in the process list, and would wait forever for the new ones.
         TestCluster cluster = testbed.startMysqlReplication(tuned, "terminology_use_previous=BEFORE_8_0_26");
         // MHA repoints replicas without the public key that caching_sha2_password needs.
@@ -60,6 +60,7 @@ record MhaPeer(boolean tuned) implements PeerSystem {
                 .executeAsRoot("ALTER USER %s IDENTIFIED WITH mysql_native_password BY '%s'"
                         .formatted(TestAccount.REPLICATION.user(), TestAccount.REPLICATION.password()));
 
+        FailoverHook hook = testbed.closeLater(new FailoverHook(cluster, testbed.workDir()));
         StringBuilder settings = new StringBuilder("""
                 [server default]
                 user=%s
@@ -67,12 +68,15 @@ record MhaPeer(boolean tuned) implements PeerSystem {
                 repl_user=%s
                 repl_password=%s
                 manager_workdir=%s
+                master_ip_failover_script=%s
                 """.formatted(
                         TestAccount.ROOT.user(),
                         TestAccount.ROOT.password(),
                         TestAccount.REPLICATION.user(),
                         TestAccount.REPLICATION.password(),
-                        testbed.workDir()));
+                        testbed.workDir(),
+                        hook.command()));
+        testbed.setPollSeconds(tuned ? 1 : DEFAULT_PING_SECONDS);
         settings.append(tuned ? "ping_interval=1\nssh_connection_timeout=1\n" : "");
         for (SqlServer server : cluster.servers().sqlGroup().servers()) {
             settings.append("[server" + server.serverId() + "]\nhostname="
@@ -81,7 +85,7 @@ record MhaPeer(boolean tuned) implements PeerSystem {
         Path file = Files.writeString(testbed.workDir().resolve("mha.conf"), settings);
 
         ChildProcess manager = testbed.startProcess(
-                cluster,
+                cluster.topology().clientHost(),
                 "mha",
                 "perl",
                 "-e",
@@ -94,6 +98,6 @@ record MhaPeer(boolean tuned) implements PeerSystem {
         if (!manager.isAlive()) {
             throw new IOException(MANAGER + " exited at its start.\n" + manager.logTail());
         }
-        return cluster;
+        return hook.routes();
     }
 }

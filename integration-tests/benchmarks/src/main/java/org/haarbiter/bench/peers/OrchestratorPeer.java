@@ -3,22 +3,19 @@ package org.haarbiter.bench.peers;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.sql.SQLException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.TreeMap;
 import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.TestAccount;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec.Engine;
-import org.jspecify.annotations.Nullable;
 
-/** One orchestrator node with an SQLite backend and automatic recovery. It has no hooks that fence or route. */
-record OrchestratorPeer(boolean tuned, @Nullable Path program) implements PeerSystem {
+/** One orchestrator node with an SQLite backend and automatic recovery. Its hook redirects the clients, and fences nothing. */
+record OrchestratorPeer(boolean tuned) implements PeerSystem {
     private static final int DEFAULT_POLL_SECONDS = 5;
 
     @Override
@@ -33,18 +30,18 @@ record OrchestratorPeer(boolean tuned, @Nullable Path program) implements PeerSy
 
     @Override
     public String version() throws IOException, InterruptedException {
-        if (program == null) {
-            throw new IllegalStateException("no program. Name it with --orchestrator PATH");
-        }
         return "orchestrator " + Testbed.output(List.of(path(), "--version")).replaceFirst(" .*", "");
     }
 
-    private String path() {
-        return Objects.requireNonNull(program).toAbsolutePath().toString();
+    private static String path() {
+        return PeersBench.orchestrator()
+                .orElseThrow(
+                        () -> new IllegalStateException("HA_ORCHESTRATOR must be the absolute path of its program"))
+                .toString();
     }
 
     @Override
-    public TestCluster start(Testbed testbed) throws IOException, SQLException, InterruptedException {
+    public ClientRoute.Factory start(Testbed testbed) throws Exception {
         TestCluster cluster = testbed.startMysqlReplication(tuned);
         String address = cluster.topology().clientAddress() + ":13000";
         Map<String, Object> settings = new TreeMap<>(Map.of(
@@ -68,6 +65,9 @@ record OrchestratorPeer(boolean tuned, @Nullable Path program) implements PeerSy
                 cluster.servers().addresses().stream().map(Object::toString).toList(),
                 "RecoverMasterClusterFilters",
                 List.of("*")));
+        FailoverHook hook = testbed.closeLater(new FailoverHook(cluster, testbed.workDir()));
+        settings.put("PostMasterFailoverProcesses", List.of(hook.command() + " --new_master_host={successorHost}"));
+        testbed.setPollSeconds(tuned ? 1 : DEFAULT_POLL_SECONDS);
         if (tuned) {
             settings.putAll(Map.of(
                     "InstancePollSeconds", 1,
@@ -78,8 +78,14 @@ record OrchestratorPeer(boolean tuned, @Nullable Path program) implements PeerSy
         Path file = testbed.workDir().resolve("orchestrator.conf");
         new ObjectMapper().writeValue(file.toFile(), settings);
 
-        ChildProcess process =
-                testbed.startProcess(cluster, "orchestrator", path(), "--verbose", "--config", file.toString(), "http");
+        ChildProcess process = testbed.startProcess(
+                cluster.topology().clientHost(),
+                "orchestrator",
+                path(),
+                "--verbose",
+                "--config",
+                file.toString(),
+                "http");
         List<String> query = new ArrayList<>(cluster.topology().clientHost().commandPrefix());
         query.addAll(List.of(
                 "curl", "--silent", "--noproxy", "*", "--max-time", "5", "http://" + address + "/api/clusters-info"));
@@ -91,7 +97,7 @@ record OrchestratorPeer(boolean tuned, @Nullable Path program) implements PeerSy
             throw new IOException("orchestrator exited at its start.\n" + process.logTail());
         }
         // It recovers nothing during its first three polling intervals.
-        Thread.sleep(3_000L * (tuned ? 1 : DEFAULT_POLL_SECONDS));
-        return cluster;
+        Thread.sleep(3L * testbed.pollMillis());
+        return hook.routes();
     }
 }

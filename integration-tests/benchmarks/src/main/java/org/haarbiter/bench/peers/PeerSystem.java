@@ -1,8 +1,6 @@
 package org.haarbiter.bench.peers;
 
 import java.io.IOException;
-import java.sql.SQLException;
-import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec.Engine;
 
 /** A failover system with one choice of settings: a row of the comparison. */
@@ -12,7 +10,7 @@ interface PeerSystem {
 
     Engine engine();
 
-    /** True for the fastest stable settings, false for the defaults. */
+    /** True for the shortest timeouts that work, false for the defaults. */
     boolean tuned();
 
     /** The name of the settings on the command line and in the results. */
@@ -27,6 +25,10 @@ interface PeerSystem {
      */
     String version() throws IOException, InterruptedException;
 
-    /** Starts the servers and the system, and returns once it would replace the first server, which is the primary. */
-    TestCluster start(Testbed testbed) throws IOException, SQLException, InterruptedException;
+    /**
+     * Starts the servers and the system, and returns once it would replace the first server, which is the primary.
+     *
+     * @return the system's usual way for an application to reach the primary
+     */
+    ClientRoute.Factory start(Testbed testbed) throws Exception;
 }

@@ -39,8 +39,9 @@ record SentinelPeer(boolean tuned, boolean minReplicas) implements PeerSystem {
     }
 
     @Override
-    public TestCluster start(Testbed testbed) throws IOException {
-        TestCluster cluster = testbed.startServers(minReplicas ? List.of("min-replicas-to-write 1") : List.of());
+    public ClientRoute.Factory start(Testbed testbed) throws IOException {
+        TestCluster cluster = testbed.startServers(
+                minReplicas ? List.of("min-replicas-to-write 1", "min-replicas-max-lag 2") : List.of());
         cluster.servers().group().enableWritesManually();
         SentinelProcess.configureServers(cluster.servers().group().servers());
 
@@ -64,6 +65,6 @@ record SentinelPeer(boolean tuned, boolean minReplicas) implements PeerSystem {
         for (SentinelProcess sentinel : sentinels) {
             sentinel.awaitDiscovery(TestCluster.GROUP, Testbed.SERVERS - 1, SENTINELS - 1, Testbed.START_TIMEOUT);
         }
-        return cluster;
+        return SentinelRoute.of(sentinels.stream().map(SentinelProcess::address).toList());
     }
 }

@@ -6,9 +6,12 @@ import java.sql.SQLException;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Deque;
 import java.util.List;
+import java.util.Objects;
 import org.haarbiter.testkit.ChildProcess;
+import org.haarbiter.testkit.Host;
 import org.haarbiter.testkit.MysqlServer;
 import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.ServerBinaries;
@@ -18,6 +21,7 @@ import org.haarbiter.testkit.cluster.CommandOutput;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
 import org.haarbiter.testkit.cluster.TestClusterSpec.Engine;
+import org.jspecify.annotations.Nullable;
 
 /** The servers of one run, which are the same for every peer of an engine, and the processes that a peer adds. Not thread-safe. */
 final class Testbed implements AutoCloseable {
@@ -26,16 +30,28 @@ final class Testbed implements AutoCloseable {
 
     private final TestClusterSpec spec;
     private final Deque<AutoCloseable> resources = new ArrayDeque<>();
+    private final List<ChildProcess> services = new ArrayList<>();
+    private @Nullable TestCluster cluster;
+    private int pollMillis = 1_000;
 
     Testbed(Engine engine, Path workDir) {
-        spec = TestClusterSpec.of(engine, workDir, true).withMembers(SERVERS).withProfile("normal");
+        spec = TestClusterSpec.withProductDefaults(engine, Collections.nCopies(SERVERS, "north"), workDir, "")
+                .withLayout(TestClusterSpec.Layout.SEPARATE_HOSTS);
     }
 
     /** The servers' program. MySQL is 8.0 if that is installed, because MHA supports nothing newer. */
     static ServerBinaries.Program program(Engine engine) {
         return engine == Engine.REDIS
                 ? ServerBinaries.redis()
-                : ServerBinaries.mysql80().orElseGet(ServerBinaries::mysql);
+                : engine == Engine.MARIADB
+                        ? ServerBinaries.mariadb()
+                        : ServerBinaries.mysql80().orElseGet(ServerBinaries::mysql);
+    }
+
+    /** The engine and its version. */
+    static String describeServers(Engine engine) {
+        return (engine == Engine.REDIS ? "Redis " : engine == Engine.MARIADB ? "MariaDB " : "MySQL ")
+                + program(engine).version();
     }
 
     /** Runs a command to completion, and returns its output on one line. */
@@ -54,12 +70,51 @@ final class Testbed implements AutoCloseable {
 
     /** Starts the servers with masters, agents and DNS. */
     TestCluster startWithArbiter() throws IOException, SQLException {
-        return closeLater(TestCluster.open(spec, Testbed::newMysqlServer));
+        cluster = closeLater(TestCluster.open(spec, Testbed::newMysqlServer, serverSettings(List.of())));
+        return cluster;
     }
 
     /** Starts only the servers, with additional configuration lines. None is writable yet. */
     TestCluster startServers(List<String> settings) throws IOException {
-        return closeLater(TestCluster.openWithoutArbiter(spec, Testbed::newMysqlServer, settings));
+        cluster = closeLater(TestCluster.openWithoutArbiter(spec, Testbed::newMysqlServer, serverSettings(settings)));
+        return cluster;
+    }
+
+    /** The same for every system: without the testkit's settings that speed a failover up, and with persistence for Redis. */
+    private List<String> serverSettings(List<String> peerSettings) {
+        List<String> lines = new ArrayList<>(
+                switch (spec.engine()) {
+                    case MYSQL -> List.of("replica_parallel_workers=4", "binlog_group_commit_sync_delay=0");
+                    case REDIS -> List.of("repl-timeout 60", "min-replicas-max-lag 10", "appendonly yes");
+                    case MARIADB, ELASTICSEARCH -> List.<String>of();
+                });
+        lines.addAll(peerSettings);
+        return lines;
+    }
+
+    /** The servers that have been started. */
+    TestCluster cluster() {
+        return Objects.requireNonNull(cluster);
+    }
+
+    /** The interval at which the system checks the primary, in ms; 1,000 unless it is longer. */
+    int pollMillis() {
+        return pollMillis;
+    }
+
+    void setPollSeconds(int seconds) {
+        pollMillis = 1_000 * seconds;
+    }
+
+    /** Adds a process that a service manager would restart. */
+    void supervise(ChildProcess service) {
+        services.add(service);
+    }
+
+    void restartExitedServices() throws IOException {
+        for (ChildProcess service : services) {
+            service.start();
+        }
     }
 
     /**
@@ -73,10 +128,10 @@ final class Testbed implements AutoCloseable {
         if (tuned) {
             lines.addAll(List.of("rpl_semi_sync_replica_enabled=ON", "replica_net_timeout=1"));
         }
-        TestCluster cluster = startServers(lines);
-        cluster.servers().group().enableWritesManually();
+        TestCluster started = startServers(lines);
+        started.servers().group().enableWritesManually();
 
-        SqlServer primary = cluster.servers().sqlGroup().primary();
+        SqlServer primary = started.servers().sqlGroup().primary();
         String replicas = "SELECT COUNT(*) FROM information_schema.processlist WHERE command LIKE 'Binlog Dump%'";
         Polling.await("the replicas are connected", START_TIMEOUT)
                 .pollInterval(Duration.ofMillis(100))
@@ -84,16 +139,13 @@ final class Testbed implements AutoCloseable {
         if (tuned) {
             primary.executeAsRoot("SET GLOBAL rpl_semi_sync_source_enabled=ON");
         }
-        return cluster;
+        return started;
     }
 
-    /** Starts a program on the host that no fault affects. */
-    ChildProcess startProcess(TestCluster cluster, String name, String... command) throws IOException {
-        ChildProcess process = closeLater(new ChildProcess(
-                name,
-                cluster.topology().clientHost(),
-                List.of(command),
-                workDir().resolve(name + ".log")));
+    /** Starts a program on a host. */
+    ChildProcess startProcess(Host host, String name, String... command) throws IOException {
+        ChildProcess process = closeLater(
+                new ChildProcess(name, host, List.of(command), workDir().resolve(name + ".log")));
         process.start();
         return process;
     }

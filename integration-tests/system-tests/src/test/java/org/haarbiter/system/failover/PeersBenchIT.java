@@ -7,37 +7,30 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;
-import java.nio.file.Path;
 import org.haarbiter.bench.peers.PeersBench;
 import org.haarbiter.system.RootPrivileges;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
 import picocli.CommandLine;
 
 /** The benchmark sees a real split brain, so its zeros mean something. */
 @Tag("benchmarks")
 class PeersBenchIT {
     @Test
-    void partitionUnderSentinelShowsLostWritesAndTwoWriters(@TempDir Path directory) throws IOException {
+    void partitionUnderSentinelShowsLostWritesAndTwoWriters() throws IOException {
         RootPrivileges.assumeNetworkNamespaces();
         // At its defaults, because tuned settings may fail over needlessly on a busy machine.
         StringWriter output = new StringWriter();
         int exitCode = new CommandLine(new PeersBench())
                 .setOut(new PrintWriter(output))
-                .execute(
-                        "--peer=sentinel,orchestrator",
-                        "--settings=defaults",
-                        "--fault=partition",
-                        "--json",
-                        "--results=" + directory.resolve("results.json"));
-        assertThat(exitCode).as(output.toString()).isZero();
-        assertThat(directory.resolve("results.json")).hasContent(output.toString());
+                .execute("--peer=sentinel", "--settings=defaults", "--fault=partition", "--json");
 
-        JsonNode results = new ObjectMapper().readTree(output.toString());
-        assertThat(results.at("/0/notRun").asText()).isNotEmpty();
-        assertThat(results.at("/1/version").asText()).matches("Redis Sentinel \\d+\\.\\d+.*");
-        JsonNode run = results.at("/1/runs/0");
+        assertThat(exitCode).as(output.toString()).isZero();
+        JsonNode row = new ObjectMapper()
+                .readTree(output.toString().lines().reduce("", (earlier, later) -> later))
+                .get(0);
+        assertThat(row.get("system").asText()).matches("Redis Sentinel \\d+\\.\\d+.*");
+        JsonNode run = row.get("partition");
         assertThat(run.get("outageMillis").asLong())
                 .as("at least down-after-milliseconds")
                 .isGreaterThan(29_000);

@@ -24,9 +24,7 @@ public enum Fault {
             case PARTITION -> cluster.servers().setIsolated(primary.name(), true);
             case POWER_LOSS -> {
                 cluster.servers().setIsolated(primary.name(), true);
-                if (hasAgent(cluster, primary)) {
-                    cluster.agent(primary.name()).kill9();
-                }
+                cluster.agent(primary.name()).kill9();
                 primary.kill9();
             }
             case SWITCHOVER -> system.switchOver();
@@ -41,9 +39,7 @@ public enum Fault {
             case PARTITION -> cluster.servers().setIsolated(server.name(), false);
             case POWER_LOSS -> {
                 cluster.servers().setIsolated(server.name(), false);
-                if (hasAgent(cluster, server)) {
-                    cluster.agent(server.name()).start();
-                }
+                cluster.agent(server.name()).start();
             }
             case SWITCHOVER -> {
                 return;
@@ -52,11 +48,6 @@ public enum Fault {
         if (!server.isAlive()) {
             server.restart();
         }
-    }
-
-    /** False under another HA system. */
-    private static boolean hasAgent(TestCluster cluster, DatabaseServer server) {
-        return cluster.agents().processes().names().contains(server.name());
     }
 
     /** True if each server needs a network namespace of its own. */
