@@ -12,6 +12,7 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
        scripts/bench.sh applications [--engine mysql|mariadb] [--fault switchover,kill,hang,power-loss,partition] [--tuned] [--limit SECONDS]
                                      [--route dns,vip,haproxy,ha-client,ha-client-commits] [--switchovers N] [--watchers N] [--json]
        scripts/bench.sh peers [--peer NAME,...] [--engine mysql|mariadb|redis] [--settings NAME,...] [--fault kill,hang,power-loss,partition,pause] [--json]
+       scripts/bench.sh publish [--only NAME,...] [--trial]
        scripts/bench.sh masters [--runs N] [--load-seconds N] [--profile fast|normal|wan] [--json]
        scripts/bench.sh idle [--engine mysql|mariadb] [--profile fast|normal|wan] [--shared GROUPS] [--settle SECONDS] [--seconds SECONDS] [--json]
        scripts/bench.sh faults [--rounds N] [--seed S] [--scenario NAME]... [--engine mysql|mariadb|redis]
@@ -56,6 +57,10 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
              set HA_ORCHESTRATOR to its absolute path. The fault pause stops the primary's host for 1 s. Prints the outage, the
              acknowledged writes lost and the time with two writers. Exits with 1 if a run fails or the arbiter breaks a guarantee.
                --settings NAME  defaults, tuned, or for Sentinel also tuned-min-replicas.
+  publish    Measures every figure of the documentation three times, in interleaved rounds, into integration-tests/benchmarks/results.json
+             (needs root, HA_ORCHESTRATOR, a clean checkout and a quiet machine; see docs/contributing/development.md).
+               --only NAME      Only these benchmarks, such as redis-sentinel-tuned or site.
+               --trial          One round on any machine, into target/publish/trial.json.
   masters    Times N elections (default 10), after the second master starts and after the leader is killed. Then counts leader
              changes while all CPUs are busy for 180 s (--load-seconds).
   idle       Prints the CPU time and memory of each master and agent of an idle group. With --shared, one more agent process
@@ -179,6 +184,13 @@ case $command in
     "$home/scripts/install-servers.sh" mysql-8 mha >&2 || say "continuing without the peers that could not be installed" >&2
     build
     run_java benchmarks org.haarbiter.bench.peers.PeersBench "$@"
+    ;;
+  publish)
+    need_build_tools
+    # Otherwise the comparison could mix versions of MySQL, or lack MHA.
+    [[ " $* " == *" --trial "* ]] || "$home/scripts/install-servers.sh" mysql mysql-8 mariadb redis bind haproxy mha >&2
+    build
+    run_java benchmarks org.haarbiter.bench.results.PublishBench "$@"
     ;;
   masters)
     need_build_tools

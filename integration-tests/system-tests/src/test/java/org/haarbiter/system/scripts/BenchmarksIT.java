@@ -23,6 +23,7 @@ class BenchmarksIT {
                 "failover --engine mariadb --baseline script --runs 1 --rate 100",
                 "failover --engine mysql --baseline script --members 3 --runs 1 --rate 100",
                 "peers --peer arbiter --engine mariadb --fault pause",
+                "publish --trial --only redis-sentinel-tuned",
                 "applications --engine mariadb --fault kill --tuned --watchers 1 --json",
                 "masters --runs 1 --load-seconds 1",
                 "beside . 1 idle --engine mariadb --settle 0 --seconds 1",
@@ -48,7 +49,7 @@ class BenchmarksIT {
     @ParameterizedTest
     @MethodSource("commands")
     void runs(String command, @TempDir(cleanup = CleanupMode.ON_SUCCESS) Path workDir) throws Exception {
-        if (command.matches("(peers|applications|faults|cancel-window|survive|site --return) .*")) {
+        if (command.matches("(peers|publish|applications|faults|cancel-window|survive|site --return) .*")) {
             RootPrivileges.assumeNetworkNamespaces();
         }
         ScriptRunner.run(
