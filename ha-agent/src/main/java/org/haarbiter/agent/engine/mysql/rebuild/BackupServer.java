@@ -302,9 +302,12 @@ public final class BackupServer implements AutoCloseable {
         }
         Files.deleteIfExists(file);
         Files.createFile(file, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
+        // Since MariaDB 11.4 the program verifies the server by default, and so rejects one without TLS, even on its
+        // socket.
         Files.writeString(
                 file,
-                "[mariadb-backup]\nuser=" + settings.agent().user() + "\npassword=" + quote
+                "[mariadb-backup]\nskip-ssl-verify-server-cert\nuser="
+                        + settings.agent().user() + "\npassword=" + quote
                         + password.replace("\\", "\\\\") + quote + "\nsocket=" + settings.socket() + "\ndatadir="
                         + settings.dataDirectory() + "\n",
                 StandardCharsets.UTF_8);
