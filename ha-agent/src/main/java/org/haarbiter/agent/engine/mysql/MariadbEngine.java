@@ -68,7 +68,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The engine for MariaDB 10.11 and newer, with GTIDs. The server must be configured to start read-only. */
+/** The engine for MariaDB 10.11 to 11.8, with GTIDs. The server must be configured to start read-only. */
 public final class MariadbEngine extends SqlEngine {
     private static final Logger LOG = LoggerFactory.getLogger(MariadbEngine.class);
 
@@ -112,6 +112,10 @@ public final class MariadbEngine extends SqlEngine {
 
     private static final String CANCELLED_COMMITS = "Rpl_semi_sync_master_no_tx";
 
+    /** A further column for MariaDB 11.5 and newer: see {@link #waitCounterSuspect}. */
+    private static final String WAITING_SESSIONS_COLUMN = " /*M!110500 , (SELECT COUNT(*) FROM"
+            + " information_schema.PROCESSLIST WHERE STATE LIKE 'Waiting for semi-sync ACK%') AS WAITING */";
+
     private final CancelledCommitTracker cancelledCommits;
     private final ServerIdReplacer serverIds;
     private final PrivilegedWriteGuard privilegedWrites;
@@ -119,6 +123,13 @@ public final class MariadbEngine extends SqlEngine {
 
     /** True if semi-sync was enabled, but not in effect, at the last query of the status. */
     private volatile boolean semiSyncSuspended;
+
+    /**
+     * True if the status of this semi-sync primary may have been flushed. MariaDB 11.5's {@code FLUSH GLOBAL STATUS} zeroes the count of
+     * waiting sessions even while one waits ({@code reset_stats} in {@code sql/semisync_master.cc}). Until a restart, the count then hides
+     * every stalled commit. The process list shows them, but is too expensive for the probes of every server.
+     */
+    private volatile boolean waitCounterSuspect = true;
 
     /** True if the last probe or fence found the server in {@linkplain MariadbOfflineMode offline mode}. */
     private volatile boolean offline;
@@ -235,12 +246,13 @@ public final class MariadbEngine extends SqlEngine {
                 + " SOURCE_ENABLED, @@global.rpl_semi_sync_master_timeout AS SOURCE_TIMEOUT,"
                 + " @@global.rpl_semi_sync_master_wait_no_slave AS SOURCE_WAITS,"
                 + " @@global.rpl_semi_sync_master_wait_point AS SOURCE_POINT,"
-                + " @@global.rpl_semi_sync_slave_enabled AS REPLICA_ENABLED;"
+                + " @@global.rpl_semi_sync_slave_enabled AS REPLICA_ENABLED"
+                + (waitCounterSuspect ? WAITING_SESSIONS_COLUMN : "") + ";"
                 + "SHOW GLOBAL STATUS WHERE Variable_name IN ('Rpl_semi_sync_master_status',"
                 + "'Rpl_semi_sync_master_clients','Rpl_semi_sync_master_wait_sessions','Rpl_semi_sync_master_yes_tx',"
                 + "'Rpl_semi_sync_master_no_times','" + CANCELLED_COMMITS + "','Binlog_bytes_written',"
                 + "'Rpl_semi_sync_slave_status','Slave_received_heartbeats','Threads_connected',"
-                + "'Connection_errors_max_connections');" + LOG_STATE_SQL;
+                + "'Connection_errors_max_connections','Uptime','Uptime_since_flush_status');" + LOG_STATE_SQL;
     }
 
     @Override
@@ -274,6 +286,8 @@ public final class MariadbEngine extends SqlEngine {
         // A report of lower required acks would forbid it.
         boolean mayBeReset = suspended && !semiSyncSuspended;
         semiSyncSuspended = suspended;
+        waitCounterSuspect =
+                sourceEnabled && !counters.variable("Uptime").equals(counters.variable("Uptime_since_flush_status"));
         boolean waitsForAcks = sourceEnabled
                 && settings.text(0, "SOURCE_WAITS").equals("1")
                 && settings.text(0, "SOURCE_POINT").equals("AFTER_SYNC")
@@ -303,7 +317,7 @@ public final class MariadbEngine extends SqlEngine {
                         sourceEnabled,
                         (int) counters.number("Rpl_semi_sync_master_clients", -1),
                         waitsForAcks ? 1 : 0,
-                        counters.number("Rpl_semi_sync_master_wait_sessions", 0),
+                        settings.number(0, "WAITING", counters.number("Rpl_semi_sync_master_wait_sessions", 0)),
                         counters.number("Rpl_semi_sync_master_yes_tx", 0),
                         counters.number("Binlog_bytes_written", 0)),
                 new ReplicaStatus.Connections(
