@@ -7,6 +7,7 @@ import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.ServerVersion;
 
 /**
  * Finds the settings that make a MariaDB server ineligible as a primary, or that would leave its replicas with
@@ -138,7 +139,12 @@ public final class MariadbEligibilityChecks {
         privileges.check(PROMOTION_PRIVILEGES, SqlDialect.MARIADB.agentPrivileges(), found);
         // SUPER is for the scheduler, which must be off while the server is fenced: read-only doesn't stop every
         // definer.
-        String grant = privileges.grantSql(List.of("EVENT", "SUPER"));
+        List<String> forScheduler = List.of("EVENT", "SUPER");
+        // Before MariaDB 11, SUPER also lets the agent alter the events of other definers, with and without logging.
+        String grant = privileges.grantSql(
+                ServerVersion.isAtLeast(session.serverVersion(), 11, 0, 0)
+                        ? List.of("EVENT", "SUPER", "SET USER", "BINLOG ADMIN")
+                        : forScheduler);
         boolean schedulerAvailable = !results.get(0).variable("event_scheduler").equals("DISABLED");
         if (schedulerAvailable && !grant.isEmpty()) {
             found.addProblem(Problem.info(
@@ -146,6 +152,6 @@ public final class MariadbEligibilityChecks {
                     "Scheduled events, if there are any, do not run on a primary, because the agent lacks the privileges to enable them.",
                     "Run: " + grant));
         }
-        return schedulerAvailable && grant.isEmpty();
+        return schedulerAvailable && privileges.grantSql(forScheduler).isEmpty();
     }
 }
