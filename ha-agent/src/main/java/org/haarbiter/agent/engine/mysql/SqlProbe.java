@@ -87,7 +87,7 @@ final class SqlProbe implements ServerProbe<ServerProcess> {
         return local;
     }
 
-    /** False if the server is too old to be checked or managed. Probe thread only. */
+    /** False if the server's version cannot be checked or managed. Probe thread only. */
     boolean isVersionSupported() {
         return versionRejection == null;
     }
@@ -255,10 +255,10 @@ final class SqlProbe implements ServerProbe<ServerProcess> {
                 throw greetingFailure(e);
             }
             String version = connection.serverVersion();
-            String tooOld =
+            String rejection =
                     version.isEmpty() ? null : SqlDialect.ofVersion(version).versionRejection(version);
-            if (tooOld != null) {
-                throw ProbeException.loginRejected(ServerState.UNKNOWN, tooOld);
+            if (rejection != null) {
+                throw ProbeException.loginRejected(ServerState.UNKNOWN, rejection);
             }
             throw e.isTooManyConnections()
                     ? ProbeException.loginRejected(ServerState.REJECTING, e.connectionLimitMessage())
@@ -307,7 +307,8 @@ final class SqlProbe implements ServerProbe<ServerProcess> {
     }
 
     private Observation unsupportedServer(QueryResult rows, String reason) {
-        boolean writable = rows.text(0, 2).equals("0");
+        // A word since MariaDB 12.
+        boolean writable = rows.text(0, 2).equals("0") || rows.text(0, 2).equals("OFF");
         monitor.recordWritable(writable);
         String instance = Objects.requireNonNull(monitor.server()).instance();
         return Observation.ofUnsupportedVersion(

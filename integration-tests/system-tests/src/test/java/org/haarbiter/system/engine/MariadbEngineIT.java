@@ -653,10 +653,11 @@ class MariadbEngineIT extends SqlContract {
     /** MariaDB can report any version, so it also stands in for old MySQL servers. */
     @ParameterizedTest
     @CsvSource({
-        "10.6.18-MariaDB, MariaDB 10.6.18 is not supported (must be 10.11 or newer).",
+        "10.6.18-MariaDB, MariaDB 10.6.18 is not supported (must be 10.11 to 11.8).",
+        "12.3.2-MariaDB, MariaDB 12.3.2 is not supported (must be 10.11 to 11.8).",
         "8.0.26, MySQL 8.0.26 is not supported (must be 8.0.27 or newer)."
     })
-    void oldServerIsRejectedFromFirstProbe(String version, String sentence) throws Exception {
+    void unsupportedVersionIsRejectedFromFirstProbe(String version, String sentence) throws Exception {
         SqlServer server = newServer(ServerSpec.of("old", new HostPort(addressPrefix() + 1, 24_316), 1, workDir)
                 .withSettings(List.of("version=" + version)));
         resources.add(server);

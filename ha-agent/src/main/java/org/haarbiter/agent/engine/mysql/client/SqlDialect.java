@@ -40,17 +40,18 @@ public enum SqlDialect {
         return capabilities;
     }
 
-    /** The sentence that rejects a server of this version as too old; null if the version is supported. */
+    /** The sentence that rejects a server of this version; null if the version is supported. */
     public @Nullable String versionRejection(String serverVersion) {
         String version = ServerVersion.of(serverVersion) + "." + ServerVersion.patchOf(serverVersion);
-        // MySQL 8.0.27 introduced GTID_ONLY, which the agent reads from every channel.
+        // MySQL 8.0.27 introduced GTID_ONLY, which the agent reads from every channel. MariaDB 12 reports read_only
+        // as a word instead of a number, so the agent would take a writable server for a fenced one.
         boolean supported = this == MYSQL
                 ? ServerVersion.isAtLeast(version, 8, 0, 27)
-                : ServerVersion.isAtLeast(version, 10, 11, 0);
+                : ServerVersion.isAtLeast(version, 10, 11, 0) && !ServerVersion.isAtLeast(version, 12, 0, 0);
         return supported
                 ? null
-                : productName + " " + version + " is not supported (must be " + (this == MYSQL ? "8.0.27" : "10.11")
-                        + " or newer).";
+                : productName + " " + version + " is not supported (must be "
+                        + (this == MYSQL ? "8.0.27 or newer" : "10.11 to 11.8") + ").";
     }
 
     /** The statement that shows the binary log's position and filters. MySQL 8.2 renamed it. */
