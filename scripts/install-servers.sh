@@ -2,14 +2,15 @@
 # Installs the servers for the demo, the benchmarks and the integration tests: MySQL, MariaDB, Redis, Elasticsearch, RocketMQ, BIND, Knot DNS,
 # PowerDNS, HAProxy, nginx, Prometheus, Alertmanager, non-Java clients and a few tools for the testkit. Idempotent: installed servers need no network.
 #
-#   scripts/install-servers.sh [mysql] [mysql-8] [mariadb] [mariadb-newest] [postgresql] [redis] [redis-newest] [elasticsearch] [rocketmq] [middleware] [dba-tools] [bind] [knot] [powerdns] [haproxy] [nginx] [keepalived] [consul] [prometheus] [browser] [systemd] [ansible] [clients] [node] [rumur] [containers] [faketime] [dnsperf] [mha]   (default: all but the last four)
+#   scripts/install-servers.sh [mysql] [mysql-8] [mariadb] [mariadb-newest] [postgresql] [redis] [redis-newest] [elasticsearch] [opensearch] [java-21] [rocketmq] [middleware] [dba-tools] [bind] [knot] [powerdns] [haproxy] [nginx] [keepalived] [consul] [prometheus] [browser] [systemd] [ansible] [clients] [node] [rumur] [containers] [faketime] [dnsperf] [mha]   (default: all but the last four)
 #
 # Existing servers are used: a server named by HA_MYSQLD, HA_MARIADBD, HA_REDIS_SERVER, HA_NAMED, HA_KNOTD, HA_PDNS_SERVER or HA_HAPROXY, or found
 # on PATH, when it is new enough (MySQL 8.0.27, MariaDB 10.11, Redis 7.0, Knot 3.0, PowerDNS 4.3, HAProxy 2.4), and the Elasticsearch 8.0 or newer in the directory HA_ELASTICSEARCH.
-# MySQL, the newest MariaDB, the newest Redis with Valkey, Elasticsearch and RocketMQ go into directories of their own and do not touch the system:
-#   ${HA_SERVERS_DIR:-$HOME/.cache/ha-arbiter}/mysql, .../mariadb-newest, .../redis-newest, .../elasticsearch, .../rocketmq
-# The first three come from Debian's unstable suite, through the mirror that this machine's apt already uses (or HA_DEBIAN_MIRROR),
-# Elasticsearch and RocketMQ from Maven Central, through the machine's Maven. Elasticsearch is Elastic's test build, without the licensed features.
+# These go into directories of their own below ${HA_SERVERS_DIR:-$HOME/.cache/ha-arbiter}, and do not touch the system:
+#   mysql and redis-newest (with Valkey) from Debian's unstable suite, and mariadb-11.8 (mariadb-newest) and java-21 from Debian 13, through
+#     HA_DEBIAN_MIRROR, or else the Debian mirror of this machine's apt, or else the default one of mmdebstrap;
+#   elasticsearch, opensearch and rocketmq from Maven Central, through the machine's Maven. The first two are their makers' test builds,
+#     without Elastic's licensed features and OpenSearch's plugins. OpenSearch runs on java-21.
 # middleware is ZooKeeper, Kafka, gRPC and Dubbo, also from Maven Central, into .../zookeeper, .../kafka, .../grpc and .../dubbo.
 # dba-tools is Debian's Percona Toolkit, mariadb-dump and mariadb-backup.
 # MariaDB, PostgreSQL, Redis, BIND, Knot, PowerDNS, HAProxy, nginx, keepalived, Prometheus and systemd-nspawn are ordinary Debian packages; so are redis-py, PyMySQL and aiosmtpd.
@@ -70,14 +71,16 @@ pdns_good() { [ -x "$1" ] && at_least "$("$1" --version 2>&1 | sed -nE 's/.*Powe
 
 haproxy_good() { [ -x "$1" ] && at_least "$("$1" -v 2>/dev/null | sed -nE 's/^HAProxy version ([0-9]+(\.[0-9]+)+).*/\1/p')" 2.4; }
 
-# Reads the version from the name of the jar, without starting the server.
-elasticsearch_version() {
+# search_good DIRECTORY PROGRAM VERSION: reads the version from the name of the jar, without starting the server.
+search_good() {
   local jar
-  jar=$(compgen -G "$1/lib/elasticsearch-[0-9]*.jar" | head -n 1) || true
-  jar=${jar##*/elasticsearch-}
-  printf '%s' "${jar%.jar}"
+  jar=$(compgen -G "$1/lib/$2-[0-9]*.jar" | head -n 1) || true
+  jar=${jar##*/"$2"-}
+  [ -x "$1/bin/$2" ] && at_least "${jar%.jar}" "$3"
 }
-elasticsearch_good() { [ -x "$1/bin/elasticsearch" ] && at_least "$(elasticsearch_version "$1")" 8.0; }
+elasticsearch_good() { search_good "$1" elasticsearch 8.0; }
+opensearch_good() { search_good "$1" opensearch 3.0; }
+java_21_good() { "$1/bin/java" -version 2>&1 | grep 'version "21[."]' >/dev/null; }
 
 # present CHECK VARIABLE NAME CANDIDATE...: prints the server's location if a candidate passes the check.
 present() {
@@ -107,6 +110,8 @@ needed() {
     'newest Redis') printf ', Redis 8.0 or newer' ;;
     Valkey) printf ', Valkey' ;;
     Elasticsearch) printf ', Elasticsearch 8.0 or newer' ;;
+    OpenSearch) printf ', OpenSearch 3.0 or newer' ;;
+    'Java 21') printf ', of Java 21' ;;
     Knot) printf ', Knot DNS 3.0 or newer' ;;
     PowerDNS) printf ', the authoritative server of PowerDNS 4.3 or newer' ;;
     HAProxy) printf ', HAProxy 2.4 or newer' ;;
@@ -163,30 +168,29 @@ configured_mirror() {
   printf '%s' "$found"
 }
 
-# need_mmdebstrap NAME: sets $mirror.
+# Sets $mirror. On another distribution it is empty, and mmdebstrap uses its default.
 need_mmdebstrap() {
   mirror=${HA_DEBIAN_MIRROR:-$(configured_mirror)}
-  [ -n "$mirror" ] || fail "no Debian mirror in /etc/apt, so $1 cannot be downloaded. Set HA_DEBIAN_MIRROR to one${2:-}."
   command -v mmdebstrap >/dev/null || apt_install mmdebstrap
   [ -e "$keyring" ] || apt_install debian-archive-keyring
 }
 
-# unpack_from_sid NAME DIRECTORY PACKAGE,...: unpacks packages of Debian's unstable suite into $servers_dir/DIRECTORY.building, without
+# unpack_from_debian NAME DIRECTORY SUITE PACKAGE,...: unpacks packages of a Debian suite into $servers_dir/DIRECTORY.building, without
 # installing anything; sets $building to that directory, and $loader to the dynamic loader in it.
-unpack_from_sid() {
+unpack_from_debian() {
   local name=$1 mirror
-  need_mmdebstrap "$name" ", or $(variable_of "$name") to an installed server$(needed "$name")"
+  need_mmdebstrap
   say "$name: unpacking it into $servers_dir/$2 (about 10 s)"
   mkdir -p "$servers_dir"
   building=$servers_dir/$2.building
   as_root rm -rf "$building"
   # Check-Valid-Until: the release file of unstable is valid for a week only, a mirror's copy may be older.
   as_root mmdebstrap --quiet --variant=extract --aptopt='Acquire::Check-Valid-Until "false"' \
-    --include="$3" sid "$building" "deb [signed-by=$keyring] $mirror sid main" ||
-    fail "mmdebstrap could not download $name from the machine's Debian mirror. Check the network, or set $(variable_of "$name") to an installed server$(needed "$name")."
+    --include="$4" "$3" "$building" ${mirror:+"deb [signed-by=$keyring] $mirror $3 main"} ||
+    fail "mmdebstrap could not download $name. Check the network and HA_DEBIAN_MIRROR, or set $(variable_of "$name") to an installed one$(needed "$name")."
   as_root chown -R "$(id -u):$(id -g)" "$building"
   loader=$(cd "$building" && find usr/lib usr/lib64 -maxdepth 1 -name 'ld-linux-*.so.*' 2>/dev/null | head -n 1)
-  [ -n "$loader" ] || fail "no dynamic loader in $building: the unpacked $name cannot run. Set $(variable_of "$name") to an installed server."
+  [ -n "$loader" ] || fail "no dynamic loader in $building: the unpacked $name cannot run. Set $(variable_of "$name") to an installed one."
   mkdir -p "$building/bin"
 }
 
@@ -195,6 +199,7 @@ variable_of() {
     MySQL) printf HA_MYSQLD ;;
     'newest MariaDB') printf HA_NEW_MARIADBD ;;
     Valkey) printf HA_VALKEY_SERVER ;;
+    'Java 21') printf HA_JAVA_21 ;;
     *) printf HA_NEW_REDIS_SERVER ;;
   esac
 }
@@ -202,7 +207,7 @@ variable_of() {
 install_mysql() {
   local prefix=$servers_dir/mysql loader building
   present mysql_good HA_MYSQLD MySQL "$prefix/bin/mysqld" "$(on_path mysqld || true)" && return
-  unpack_from_sid MySQL mysql mysql-server-core,mysql-client-core
+  unpack_from_debian MySQL mysql sid mysql-server-core,mysql-client-core
   # The prefix has its own C library, so each program is started through the prefix's own loader. exec keeps the pid.
   write_wrapper "$building/bin/mysqld" "$loader" usr/sbin/mysqld \
     '--lc-messages-dir="$prefix/usr/share/mysql" --character-sets-dir="$prefix/usr/share/mysql/charsets" --plugin-dir="$prefix/usr/lib/mysql/plugin"'
@@ -253,10 +258,11 @@ install_mysql_8() {
   done
 }
 
+# Not from the unstable suite, which will move to a series that the agent rejects.
 install_mariadb_newest() {
-  local prefix=$servers_dir/mariadb-newest loader building program
+  local prefix=$servers_dir/mariadb-11.8 loader building program
   present new_mariadb_good HA_NEW_MARIADBD 'newest MariaDB' "$prefix/bin/mariadbd" && return
-  unpack_from_sid 'newest MariaDB' mariadb-newest mariadb-server-core,mariadb-client,mariadb-backup
+  unpack_from_debian 'newest MariaDB' mariadb-11.8 trixie mariadb-server,mariadb-client,mariadb-backup
   write_wrapper "$building/bin/mariadbd" "$loader" usr/sbin/mariadbd \
     '--lc-messages-dir="$prefix/usr/share/mariadb" --plugin-dir="$prefix/usr/lib/mysql/plugin"'
   for program in mariadb mariadb-backup mariadb-binlog mbstream my_print_defaults resolveip; do
@@ -280,7 +286,7 @@ install_redis_newest() {
     present valkey_good HA_VALKEY_SERVER Valkey "$prefix/bin/valkey-server" "$(on_path valkey-server || true)"; then
     return
   fi
-  unpack_from_sid 'newest Redis' redis-newest redis-server,valkey-server,systemd-standalone-tmpfiles,systemd-standalone-sysusers
+  unpack_from_debian 'newest Redis' redis-newest sid redis-server,valkey-server,systemd-standalone-tmpfiles,systemd-standalone-sysusers
   write_wrapper "$building/bin/redis-server" "$loader" usr/bin/redis-server ''
   write_wrapper "$building/bin/valkey-server" "$loader" usr/bin/valkey-server ''
   rm -rf "$prefix"
@@ -300,26 +306,57 @@ WRAPPER
   chmod 755 "$1"
 }
 
-elasticsearch=8.19.21
-install_elasticsearch() {
-  local prefix=$servers_dir/elasticsearch building=$servers_dir/elasticsearch.building kind='a directory with bin/elasticsearch'
-  present elasticsearch_good HA_ELASTICSEARCH Elasticsearch "$prefix" && return
+# unpack_test_build NAME VERSION: installs Elasticsearch or OpenSearch.
+unpack_test_build() {
+  local name=$1 version=$2 program=${1,,} variable=HA_${1^^}
+  local prefix=$servers_dir/$program building=$servers_dir/$program.building kind="a directory with bin/$program"
+  present "${program}_good" "$variable" "$name" "$prefix" && return
   command -v mvn >/dev/null ||
-    fail "no 'mvn' on the PATH, so Elasticsearch cannot be downloaded. Install Maven, or set HA_ELASTICSEARCH to an installation directory$(needed Elasticsearch)."
-  say "Elasticsearch: unpacking it into $prefix (107 MB)"
+    fail "no 'mvn' on the PATH, so $name cannot be downloaded. Install Maven, or set $variable to an installation directory$(needed "$name")."
+  say "$name: unpacking it into $prefix"
   rm -rf "$building"
   mkdir -p "$building"
   # Run outside this project, so that its Maven settings do not affect the download.
   (cd "$building" && mvn -B -q -ntp -Dstyle.color=never org.apache.maven.plugins:maven-dependency-plugin:3.9.0:unpack -DoutputDirectory="$building" \
-    -Dartifact="org.elasticsearch.distribution.integ-test-zip:elasticsearch:$elasticsearch:zip") ||
-    fail "Maven could not download Elasticsearch $elasticsearch. Check the network and the repositories in ~/.m2/settings.xml, or set HA_ELASTICSEARCH to an installation directory$(needed Elasticsearch)."
-  # Elasticsearch does not run as root, so other users need read access.
+    -Dartifact="org.$program.distribution.integ-test-zip:$program:$version:zip") ||
+    fail "Maven could not download $name $version. Check the network and the repositories in ~/.m2/settings.xml, or set $variable to an installation directory$(needed "$name")."
+  # Neither runs as root, so other users need read access.
   chmod -R a+rX "$building"
   rm -rf "$prefix"
-  mv "$building/elasticsearch-$elasticsearch" "$prefix"
+  mv "$building/$program-$version" "$prefix"
   rm -rf "$building"
-  present elasticsearch_good HA_ELASTICSEARCH Elasticsearch "$prefix" ||
-    fail "$prefix is not Elasticsearch 8.0 or newer. Remove it and run this script again."
+  present "${program}_good" "$variable" "$name" "$prefix" || fail "$prefix is not $name $version. Remove it and run this script again."
+}
+
+install_elasticsearch() { unpack_test_build Elasticsearch 8.19.21; }
+
+install_opensearch() {
+  install_java_21
+  unpack_test_build OpenSearch 3.8.0
+}
+
+# Debian 12 has no such package, and elsewhere it would replace the machine's default Java.
+install_java_21() {
+  local prefix=$servers_dir/java-21 kind='a directory with bin/java' loader building jvm link program
+  present java_21_good HA_JAVA_21 'Java 21' "$prefix" && return
+  unpack_from_debian 'Java 21' java-21 trixie openjdk-21-jre-headless
+  jvm=$(cd "$building" && echo usr/lib/jvm/java-21-openjdk-*)
+  while IFS= read -r link; do
+    ln -sfnr "$building$(readlink "$link")" "$link"
+  done < <(find "$building/$jvm" -lname '/etc/java-21-openjdk/*')
+  # The process's executable is the loader. Java finds its home from that path, and the agent recognizes a JVM by that name.
+  install -D "$building/$loader" "$building/$jvm/bin/loader/java"
+  # Java itself starts both programs, by their original paths.
+  for program in bin/java lib/jspawnhelper; do
+    mv "$building/$jvm/$program" "$building/$jvm/$program.real"
+    write_wrapper "$building/bin/${program#*/}" "$jvm/bin/loader/java" "$jvm/$program.real" ''
+    ln -sr "$building/bin/${program#*/}" "$building/$jvm/$program"
+  done
+  rm -rf "$prefix"
+  mv "$building" "$prefix"
+  # As the package's installation does. The product's CDS archives extend this one.
+  "$prefix/bin/java" -Xshare:dump >/dev/null && present java_21_good HA_JAVA_21 'Java 21' "$prefix" ||
+    fail "$prefix/bin/java does not work. Remove that directory, and set HA_JAVA_21 to an installed Java 21."
 }
 
 # maven_jars NAME GROUP:ARTIFACT:VERSION...: downloads these jars and their dependencies into $servers_dir/name/lib.
@@ -508,13 +545,13 @@ root_file_system() {
   local directories='cd "$1" && rm -rf var/lib/mysql && install -d -o 999 -g 999 var/lib/mysql data && install -d -o 65534 prometheus'
   [ "$1" != debian ] || directories=true
   [ ! -e "$archive" ] || return 0
-  need_mmdebstrap "the image $1"
+  need_mmdebstrap
   say "containers: creating $archive (up to a minute)"
   mkdir -p "$servers_dir/images"
   as_root mmdebstrap --quiet --variant=apt --format=tar --aptopt='Acquire::Check-Valid-Until "false"' --include="$3" \
     --dpkgopt='path-exclude=/usr/share/doc/*' --dpkgopt='path-exclude=/usr/share/locale/*' --dpkgopt='force-unsafe-io' \
     --customize-hook="$directories" \
-    "$2" "$archive.building" "deb [signed-by=$keyring] $mirror $2 main" ||
+    "$2" "$archive.building" ${mirror:+"deb [signed-by=$keyring] $mirror $2 main"} ||
     fail "mmdebstrap could not create $archive from the machine's Debian mirror. Check the network, then run this script again."
   as_root mv "$archive.building" "$archive"
 }
@@ -529,11 +566,11 @@ install_containers() {
   on_path docker >/dev/null || apt_install docker-cli
   if ! docker compose version >/dev/null 2>&1 && [ ! -d "$prefix/config" ]; then
     # Debian 12 has only version 1. The program is written in Go, so that of the next release runs here too.
-    need_mmdebstrap "Docker Compose"
+    need_mmdebstrap
     say "containers: unpacking Docker Compose into $prefix"
     as_root rm -rf "$prefix"
     mkdir -p "$prefix"
-    as_root mmdebstrap --quiet --variant=extract --include=docker-compose trixie "$prefix/root" "deb [signed-by=$keyring] $mirror trixie main" ||
+    as_root mmdebstrap --quiet --variant=extract --include=docker-compose trixie "$prefix/root" ${mirror:+"deb [signed-by=$keyring] $mirror trixie main"} ||
       fail "mmdebstrap could not download Docker Compose. Check the network, or install the Compose plugin of Docker."
     mkdir "$prefix/config"
     ln -s ../root/usr/libexec/docker/cli-plugins "$prefix/config/cli-plugins"
@@ -594,11 +631,11 @@ fi
 trap restore_services EXIT
 
 [ "$(uname -s)" = Linux ] || fail "this is $(uname -s); the servers require Linux."
-[ $# -gt 0 ] || set -- mysql mysql-8 mariadb mariadb-newest postgresql redis redis-newest elasticsearch rocketmq middleware dba-tools bind knot powerdns haproxy nginx keepalived consul prometheus browser systemd ansible clients node rumur
+[ $# -gt 0 ] || set -- mysql mysql-8 mariadb mariadb-newest postgresql redis redis-newest elasticsearch opensearch java-21 rocketmq middleware dba-tools bind knot powerdns haproxy nginx keepalived consul prometheus browser systemd ansible clients node rumur
 for what in "$@"; do
   case $what in
-    mysql | mysql-8 | mariadb | mariadb-newest | postgresql | redis | redis-newest | elasticsearch | rocketmq | middleware | dba-tools | bind | knot | powerdns | haproxy | nginx | keepalived | consul | prometheus | browser | systemd | ansible | clients | node | rumur | containers | faketime | dnsperf | mha) ;;
-    *) fail "unknown server '$what' (must be mysql, mysql-8, mariadb, mariadb-newest, postgresql, redis, redis-newest, elasticsearch, rocketmq, middleware, dba-tools, bind, knot, powerdns, haproxy, nginx, keepalived, consul, prometheus, browser, systemd, ansible, clients, node, rumur, containers, faketime, dnsperf or mha)." ;;
+    mysql | mysql-8 | mariadb | mariadb-newest | postgresql | redis | redis-newest | elasticsearch | opensearch | java-21 | rocketmq | middleware | dba-tools | bind | knot | powerdns | haproxy | nginx | keepalived | consul | prometheus | browser | systemd | ansible | clients | node | rumur | containers | faketime | dnsperf | mha) ;;
+    *) fail "unknown server '$what' (must be mysql, mysql-8, mariadb, mariadb-newest, postgresql, redis, redis-newest, elasticsearch, opensearch, java-21, rocketmq, middleware, dba-tools, bind, knot, powerdns, haproxy, nginx, keepalived, consul, prometheus, browser, systemd, ansible, clients, node, rumur, containers, faketime, dnsperf or mha)." ;;
   esac
 done
 for what in "$@"; do

@@ -52,6 +52,10 @@ public final class ElasticsearchNode implements AutoCloseable {
             -Xmx256m
             """;
 
+    /** OpenSearch does not start without the Java agent that enforces its security policy. */
+    private static final String OPENSEARCH_JVM_OPTIONS =
+            JVM_OPTIONS.replace("ES_TMPDIR", "OPENSEARCH_TMPDIR") + "-javaagent:agent/opensearch-agent.jar\n";
+
     private final ServerSpec spec;
     private final ServerBinaries.Program program;
     private final ChildProcess process;
@@ -60,7 +64,7 @@ public final class ElasticsearchNode implements AutoCloseable {
     ElasticsearchNode(ServerSpec spec, ServerBinaries.Program program) {
         this.spec = spec;
         this.program = program;
-        List<String> command = command(spec, executable(spec, program));
+        List<String> command = command(spec, executable(spec, program), isOpenSearch());
         // OpenSearch has no launcher process: its start script execs the server.
         this.process = isOpenSearch()
                 ? new ChildProcess(spec.name(), spec.host(), command, log())
@@ -88,7 +92,7 @@ public final class ElasticsearchNode implements AutoCloseable {
         return directory("config");
     }
 
-    private static List<String> command(ServerSpec spec, Path executable) {
+    private static List<String> command(ServerSpec spec, Path executable, boolean openSearch) {
         Path directory = spec.directory().toAbsolutePath();
         List<String> command = new ArrayList<>();
         if (isRoot()) {
@@ -105,14 +109,12 @@ public final class ElasticsearchNode implements AutoCloseable {
                     "--inh-caps=-all,+dac_read_search",
                     "--ambient-caps=-all,+dac_read_search"));
         }
+        String prefix = openSearch ? "OPENSEARCH" : "ES";
         command.addAll(List.of(
                 "env",
-                "ES_JAVA_HOME=" + System.getProperty("java.home"),
-                "ES_PATH_CONF=" + directory.resolve("config"),
-                "ES_TMPDIR=" + directory.resolve("tmp"),
-                "OPENSEARCH_JAVA_HOME=" + System.getProperty("java.home"),
-                "OPENSEARCH_PATH_CONF=" + directory.resolve("config"),
-                "OPENSEARCH_TMPDIR=" + directory.resolve("tmp"),
+                prefix + "_JAVA_HOME=" + (openSearch ? ServerBinaries.java21() : System.getProperty("java.home")),
+                prefix + "_PATH_CONF=" + directory.resolve("config"),
+                prefix + "_TMPDIR=" + directory.resolve("tmp"),
                 // Keep the launcher's JVM small, because it runs as long as the server.
                 "CLI_JAVA_OPTS=-Xms16m -Xmx32m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC",
                 executable.toString()));
@@ -210,9 +212,7 @@ public final class ElasticsearchNode implements AutoCloseable {
                 settings.entrySet().stream()
                         .map(e -> e.getKey() + ": " + e.getValue() + "\n")
                         .collect(Collectors.joining()));
-        write(
-                config.resolve("jvm.options"),
-                isOpenSearch() ? JVM_OPTIONS.replace("ES_TMPDIR", "OPENSEARCH_TMPDIR") : JVM_OPTIONS);
+        write(config.resolve("jvm.options"), isOpenSearch() ? OPENSEARCH_JVM_OPTIONS : JVM_OPTIONS);
         write(config.resolve("log4j2.properties"), LOGGING);
         if (hasSecurity() && !Files.exists(config.resolve("users"))) {
             ElasticsearchSecurity.writeAccount(config);

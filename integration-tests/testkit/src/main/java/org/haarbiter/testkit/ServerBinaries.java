@@ -28,11 +28,6 @@ public final class ServerBinaries {
     private static final Pattern VERSION =
             Pattern.compile("(?:Ver |BIND |server v=|HAProxy version )(\\d+)\\.(\\d+)(\\.\\d+)?");
 
-    private static final Pattern ELASTICSEARCH_JAR =
-            Pattern.compile("^(elasticsearch|opensearch)-((\\d+)\\.\\d+\\.\\d+)\\.jar$");
-    private static final int MIN_ELASTICSEARCH_VERSION = 8;
-    private static final int MIN_OPENSEARCH_VERSION = 2;
-
     private ServerBinaries() {}
 
     /**
@@ -113,7 +108,7 @@ public final class ServerBinaries {
                 11,
                 8,
                 true,
-                directory().resolve("mariadb-newest/bin/mariadbd"));
+                directory().resolve("mariadb-11.8/bin/mariadbd"));
     }
 
     /** Redis 7.0 or newer, or Valkey. */
@@ -147,38 +142,50 @@ public final class ServerBinaries {
                 directory().resolve("redis-newest/bin/valkey-server"));
     }
 
-    /** Elasticsearch 8.0 or newer, or OpenSearch 2.0 or newer: its {@code bin/elasticsearch} or {@code bin/opensearch}. */
+    /** Elasticsearch 8.0 or newer: its {@code bin/elasticsearch}. */
     public static Program elasticsearch() {
-        String override = System.getenv("HA_ELASTICSEARCH");
-        Path home = override != null && !override.isEmpty()
-                ? Path.of(override)
-                : directory().resolve("elasticsearch");
+        return searchServer("elasticsearch", "HA_ELASTICSEARCH", 8);
+    }
+
+    /** OpenSearch 3.0 or newer: its {@code bin/opensearch}. */
+    public static Program opensearch() {
+        return searchServer("opensearch", "HA_OPENSEARCH", 3);
+    }
+
+    private static Program searchServer(String name, String variable, int major) {
+        Path home = home(name, variable);
+        Path program = home.resolve("bin/" + name);
+        String failure = "no usable " + name + " in " + home + " (must be a directory with bin/" + name + ", " + major
+                + ".0 or newer). Run scripts/install-servers.sh " + name + ", or set " + variable
+                + " to such a directory";
         // Read the version from the jar's file name; running the program would take a second.
-        try (DirectoryStream<Path> jars = Files.newDirectoryStream(home.resolve("lib"), "*search-[0-9]*.jar")) {
+        Pattern jarName = Pattern.compile(name + "-((\\d+)\\.\\d+\\.\\d+)\\.jar");
+        try (DirectoryStream<Path> jars = Files.newDirectoryStream(home.resolve("lib"))) {
             for (Path jar : jars) {
-                Matcher version = ELASTICSEARCH_JAR.matcher(String.valueOf(jar.getFileName()));
-                if (!version.find()) {
-                    continue;
-                }
-                Path program = home.resolve("bin/" + version.group(1)).toAbsolutePath();
-                int minVersion =
-                        version.group(1).equals("opensearch") ? MIN_OPENSEARCH_VERSION : MIN_ELASTICSEARCH_VERSION;
-                if (Files.isExecutable(program) && Integer.parseInt(version.group(3)) >= minVersion) {
-                    return new Program(program, version.group(2));
+                Matcher version = jarName.matcher(String.valueOf(jar.getFileName()));
+                if (version.matches() && Files.isExecutable(program) && Integer.parseInt(version.group(2)) >= major) {
+                    return new Program(program, version.group(1));
                 }
             }
         } catch (IOException e) {
-            throw noElasticsearch(home, e);
+            throw new IllegalStateException(failure, e);
         }
-        throw noElasticsearch(home, null);
+        throw new IllegalStateException(failure);
     }
 
-    private static IllegalStateException noElasticsearch(Path home, @Nullable IOException reason) {
-        return new IllegalStateException(
-                "no usable elasticsearch in " + home
-                        + " (must be a directory with bin/elasticsearch, 8.0 or newer, or bin/opensearch, 2.0 or newer). Run"
-                        + " scripts/install-servers.sh elasticsearch, or set HA_ELASTICSEARCH to such a directory",
-                reason);
+    /** The {@code JAVA_HOME} of Java 21. */
+    public static Path java21() {
+        Path home = home("java-21", "HA_JAVA_21");
+        if (!readVersion(home.resolve("bin/java"), "-version").contains("version \"21")) {
+            throw new IllegalStateException("no Java 21 in " + home
+                    + ". Run scripts/install-servers.sh java-21, or set HA_JAVA_21 to its JAVA_HOME");
+        }
+        return home;
+    }
+
+    private static Path home(String name, String variable) {
+        String override = System.getenv().getOrDefault(variable, "");
+        return (override.isEmpty() ? directory().resolve(name) : Path.of(override)).toAbsolutePath();
     }
 
     /** The directory with the jars of RocketMQ's servers. */
