@@ -113,7 +113,7 @@ run_job() {
     gate/engines) arguments+=("-Dgroups=$gate & engines" -Pparallel-classes) ;;
     gate/system) arguments+=("-Dgroups=$gate & !engines" -Dtutorial.max-gap-millis=10000) ;;
     unit) arguments=(-Pthorough surefire:test spotless:check) ;;
-    engines) arguments+=(-Dgroups=engines -Pparallel-classes) ;;
+    engines | versions) arguments+=("-Dgroups=$job" -Pparallel-classes) ;;
     *) arguments+=("-Dgroups=$job") ;;
   esac
   # Only the host's network namespace has Docker's bridges, and the process events with which agents detect an exit.

@@ -42,6 +42,7 @@ public final class SharedResources implements BeforeAllCallback, TestWatcher, Af
 
     @Override
     public void beforeAll(ExtensionContext context) throws IOException {
+        failed = false;
         workDir = WorkDirectories.create("ha-arbiter-" + name + "-");
         System.out.println("logs are kept in " + workDir + " if this fails");
     }
@@ -53,7 +54,10 @@ public final class SharedResources implements BeforeAllCallback, TestWatcher, Af
 
     @Override
     public void afterAll(ExtensionContext context) throws IOException {
-        assertAll("closing the shared resources", closers);
+        // The subclasses of a test class share this object.
+        List<Executable> open = List.copyOf(closers);
+        closers.clear();
+        assertAll("closing the shared resources", open);
         if (!failed && context.getExecutionException().isEmpty()) {
             WorkDirectories.delete(workDir());
         }

@@ -55,7 +55,12 @@ public final class ElasticsearchCluster implements DatabaseServer {
      * master.
      */
     public ElasticsearchCluster(ServerSpec spec, int size) {
-        this(spec.name(), spec.directory(), specs(spec, size));
+        this(spec, size, ServerBinaries.elasticsearch());
+    }
+
+    /** The same with this Elasticsearch or OpenSearch. */
+    public ElasticsearchCluster(ServerSpec spec, int size, ServerBinaries.Program program) {
+        this(spec.name(), spec.directory(), specs(spec, size), program);
     }
 
     /**
@@ -65,9 +70,13 @@ public final class ElasticsearchCluster implements DatabaseServer {
      * @param specs the node specifications; their settings are lines of {@code elasticsearch.yml}
      */
     public ElasticsearchCluster(String name, Path directory, List<ServerSpec> specs) {
+        this(name, directory, specs, ServerBinaries.elasticsearch());
+    }
+
+    /** The same with this Elasticsearch or OpenSearch. */
+    public ElasticsearchCluster(String name, Path directory, List<ServerSpec> specs, ServerBinaries.Program program) {
         this.name = name;
         this.directory = directory;
-        ServerBinaries.Program program = ServerBinaries.elasticsearch();
         this.nodes =
                 specs.stream().map(spec -> new ElasticsearchNode(spec, program)).toList();
     }

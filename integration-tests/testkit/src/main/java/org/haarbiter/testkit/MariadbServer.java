@@ -83,7 +83,7 @@ public final class MariadbServer extends ChildSqlServer {
 
     @Override
     void createDataDir() throws IOException {
-        TemplateDirectory.copyTo(dataDir(), "mariadb", program.version(), ACCOUNTS, this::initialise);
+        TemplateDirectory.copyTo(dataDir(), "mariadb", program.version(), accounts(), this::initialise);
     }
 
     private void initialise(Path dataDir) throws IOException {
@@ -106,7 +106,14 @@ public final class MariadbServer extends ChildSqlServer {
                         "--user=root",
                         "--datadir=" + dataDir,
                         "--innodb-log-file-size=64M"),
-                ACCOUNTS);
+                accounts());
+    }
+
+    /** Before MariaDB 11, SUPER includes these privileges. */
+    private String accounts() {
+        return program.version().startsWith("10.")
+                ? ACCOUNTS
+                : ACCOUNTS + "GRANT SET USER, BINLOG ADMIN ON *.* TO 'ha_agent'@'%';\n";
     }
 
     /**

@@ -33,7 +33,13 @@ public final class ReplicatedGroup<S extends DatabaseServer> implements AutoClos
 
     /** Starts MariaDB servers in parallel at the given addresses, named {@code mariadb-1} and so on. */
     public static ReplicatedGroup<SqlServer> mariadb(Path workDir, List<HostPort> addresses) throws IOException {
-        return start(specs("mariadb", workDir, addresses), MariadbServer::new);
+        return mariadb(workDir, addresses, ServerBinaries.mariadb());
+    }
+
+    /** The same with this version. */
+    public static ReplicatedGroup<SqlServer> mariadb(
+            Path workDir, List<HostPort> addresses, ServerBinaries.Program program) throws IOException {
+        return start(specs("mariadb", workDir, addresses), spec -> new MariadbServer(spec, program));
     }
 
     /** Starts Redis servers in parallel at the given addresses, named {@code redis-1} and so on. */

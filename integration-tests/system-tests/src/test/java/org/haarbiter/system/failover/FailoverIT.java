@@ -136,14 +136,14 @@ class FailoverIT {
         WorkDirectories.delete(workDir);
     }
 
-    private static Path workDirectory() throws IOException {
+    static Path workDirectory() throws IOException {
         Path workDir = WorkDirectories.create("ha-arbiter-it-");
         System.out.println("logs are kept in " + workDir + " if this fails");
         return workDir;
     }
 
     /** Injects the fault while a client writes through the DNS name, and checks what holds for every engine. */
-    private static FailoverRun.Result replacePrimary(TestCluster cluster, Fault fault, DataClient client, long firstId)
+    static FailoverRun.Result replacePrimary(TestCluster cluster, Fault fault, DataClient client, long firstId)
             throws IOException {
         int rate = cluster.spec().engine() == TestClusterSpec.Engine.ELASTICSEARCH
                 ? WRITES_PER_SECOND / 2
@@ -188,14 +188,14 @@ class FailoverIT {
         }
     }
 
-    private static SwitchView recordedSwitch(TestCluster cluster, FailoverRun.Result result) {
+    static SwitchView recordedSwitch(TestCluster cluster, FailoverRun.Result result) {
         return cluster.api().switches(TestCluster.GROUP).stream()
                 .filter(view -> view.from().equals(result.from()) && view.to().equals(result.to()))
                 .findFirst()
                 .orElseThrow();
     }
 
-    private static void verifyLosslessFailover(TestCluster cluster, FailoverRun.Result result) throws IOException {
+    static void verifyLosslessFailover(TestCluster cluster, FailoverRun.Result result) throws IOException {
         SwitchView switchView = recordedSwitch(cluster, result);
         assertThat(switchView.kind()).isEqualTo("failover");
         assertThat(switchView.safety().proof()).contains("lossless");

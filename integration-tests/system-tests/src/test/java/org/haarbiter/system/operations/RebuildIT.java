@@ -38,9 +38,17 @@ class RebuildIT {
             value = TestClusterSpec.Engine.class,
             names = {"MARIADB", "MYSQL"})
     void divergedOldPrimaryIsRebuiltAndErrantTransactionsAreSaved(TestClusterSpec.Engine engine) throws Exception {
+        rebuildDivergedOldPrimary(engine, TestCluster::open);
+    }
+
+    interface ClusterFactory {
+        TestCluster open(TestClusterSpec spec) throws Exception;
+    }
+
+    static void rebuildDivergedOldPrimary(TestClusterSpec.Engine engine, ClusterFactory factory) throws Exception {
         Path workDir = WorkDirectories.create("ha-arbiter-rebuild-");
         System.out.println(engine + ": logs are kept in " + workDir + " if this fails");
-        try (TestCluster cluster = TestCluster.open(TestClusterSpec.of(engine, workDir, false)
+        try (TestCluster cluster = factory.open(TestClusterSpec.of(engine, workDir, false)
                 .withOneMaster()
                 .withMembers(MEMBERS)
                 .withProfile(TestClusterSpec.LONG_LEASE_PROFILE))) {

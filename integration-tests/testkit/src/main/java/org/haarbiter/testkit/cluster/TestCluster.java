@@ -16,6 +16,7 @@ import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.DatabaseServer;
 import org.haarbiter.testkit.MysqlServer;
 import org.haarbiter.testkit.ReplicatedGroup;
+import org.haarbiter.testkit.ServerBinaries;
 import org.haarbiter.testkit.ServerSpec;
 import org.haarbiter.testkit.SqlServer;
 
@@ -32,6 +33,9 @@ public final class TestCluster implements AutoCloseable {
 
     /** The number of servers in each group that {@link #addGroup} adds. */
     public static final int EXTRA_GROUP_MEMBERS = 3;
+
+    /** A name for JUnit's {@code ResourceLock}: clusters use fixed ports, so parallel test classes must take turns. */
+    public static final String PORTS = "ports of TestCluster";
 
     static final Duration START_TIMEOUT = Duration.ofSeconds(60);
 
@@ -54,6 +58,14 @@ public final class TestCluster implements AutoCloseable {
     /** Starts all processes. Use {@link #awaitPrimary} to wait until the group has been adopted. */
     public static TestCluster open(TestClusterSpec spec) throws IOException, SQLException {
         return open(spec, MysqlServer::new);
+    }
+
+    /** As {@link #open(TestClusterSpec)}, with this MariaDB, Elasticsearch or OpenSearch for the main group. */
+    public static TestCluster open(TestClusterSpec spec, ServerBinaries.Program program) throws IOException {
+        return create(spec, cluster -> {
+            cluster.servers.useProgram(program);
+            cluster.start(MysqlServer::new, List.of());
+        });
     }
 
     /** As {@link #open(TestClusterSpec)}, with a factory that chooses the version of each MySQL server of the main group. */

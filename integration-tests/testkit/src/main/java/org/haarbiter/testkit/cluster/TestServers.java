@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.Function;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.testkit.DataClient;
@@ -15,6 +16,7 @@ import org.haarbiter.testkit.MessageStream;
 import org.haarbiter.testkit.MysqlServer;
 import org.haarbiter.testkit.RedisServer;
 import org.haarbiter.testkit.ReplicatedGroup;
+import org.haarbiter.testkit.ServerBinaries;
 import org.haarbiter.testkit.ServerSpec;
 import org.haarbiter.testkit.SqlServer;
 import org.haarbiter.testkit.VirtualNetwork;
@@ -36,6 +38,9 @@ public final class TestServers {
     private @Nullable ReplicatedGroup<SqlServer> sqlGroup;
     private List<ElasticsearchCluster> clusters = List.of();
 
+    /** The main group's MariaDB, Elasticsearch or OpenSearch; null for the engine's default. */
+    private ServerBinaries.@Nullable Program program;
+
     TestServers(TestClusterSpec spec, TestTopology topology) {
         this.spec = spec;
         this.topology = topology;
@@ -46,6 +51,10 @@ public final class TestServers {
         List<AutoCloseable> reversed = new ArrayList<>(resources);
         Collections.reverse(reversed);
         return reversed;
+    }
+
+    void useProgram(ServerBinaries.Program version) {
+        program = version;
     }
 
     /** Starts the main group, ready for adoption. */
@@ -82,7 +91,11 @@ public final class TestServers {
         }
         ReplicatedGroup<? extends DatabaseServer> started = switch (spec.engine()) {
             case MYSQL -> registerSqlGroup(ReplicatedGroup.start(servers, mysqlFactory));
-            case MARIADB -> registerSqlGroup(ReplicatedGroup.start(servers, MariadbServer::new));
+            case MARIADB ->
+                registerSqlGroup(ReplicatedGroup.start(
+                        servers,
+                        server -> new MariadbServer(
+                                server, Objects.requireNonNullElseGet(program, ServerBinaries::mariadb))));
             case REDIS -> ReplicatedGroup.start(servers, RedisServer::new);
             case ELASTICSEARCH -> startConsumers(ReplicatedGroup.start(servers, this::newElasticsearchCluster));
         };
@@ -103,7 +116,11 @@ public final class TestServers {
                     .withHost(topology.host(name))
                     .withSettings(server.settings()));
         }
-        return new ElasticsearchCluster(server.name(), server.workDir().resolve(server.name()), nodes);
+        return new ElasticsearchCluster(
+                server.name(),
+                server.workDir().resolve(server.name()),
+                nodes,
+                Objects.requireNonNullElseGet(program, ServerBinaries::elasticsearch));
     }
 
     /**

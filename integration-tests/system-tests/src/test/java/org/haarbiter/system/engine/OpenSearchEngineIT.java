@@ -1,0 +1,12 @@
+package org.haarbiter.system.engine;
+
+import org.haarbiter.testkit.ServerBinaries;
+import org.junit.jupiter.api.Tag;
+
+@Tag("versions")
+class OpenSearchEngineIT extends ElasticsearchContract {
+    @Override
+    ServerBinaries.Program program() {
+        return ServerBinaries.opensearch();
+    }
+}
