@@ -345,7 +345,7 @@
                 <skipSigning>true</skipSigning>
                 <attach>false</attach>
                 <requires>
-                  <require><name>(java-17-headless or java-21-headless or java-25-headless)</name></require>
+                  <require><name>(java-17-headless or java-21-headless)</name></require>
                   <require><name>bash</name></require>
                   <require><name>${package.rpm-requires}</name></require>
                 </requires>

@@ -14,7 +14,7 @@ metrics: "127.0.0.1:9101"
 
 timing: {profile: normal}           # the same as the masters'
 
-engine: elasticsearch               # Elasticsearch 8 or newer
+engine: elasticsearch               # also for OpenSearch
 server:
   aliases: [orders]                 # the aliases that clients write to; writable only on the primary cluster
   # checkpoint-index: ha-checkpoint # where the stream's consumer stores its position

@@ -14,7 +14,7 @@ metrics: "127.0.0.1:9101"
 
 timing: {profile: normal}           # the same as the masters'
 
-engine: redis                       # Redis 7.0 or newer, or Valkey
+engine: redis                       # also for Valkey
 server:
   credentials-file: /etc/ha-arbiter/agent-credentials.yaml          # 'user:' and 'password:', readable by its owner only
   # replication-credentials-file: /etc/ha-arbiter/replication-credentials.yaml   # sets masteruser and masterauth; otherwise

@@ -22,7 +22,7 @@ timing: {profile: normal}           # the same as the masters'
 #   level: info                     # error | warning | info | debug
 #   format: text                    # text | json (one object per line)
 
-engine: mysql                       # mysql (8.0.27 or newer) | mariadb (10.11 or newer)
+engine: mysql                       # mysql | mariadb
 server:
   socket: /run/mysqld/mysqld.sock   # may belong to systemd (mariadb.socket) or to a proxy
   data-directory: /var/lib/mysql    # the agent tests the disk by writing a small file there each second
