@@ -312,10 +312,6 @@
                   <mapper><type>perm</type><prefix>/etc/default</prefix><user>root</user><group>root</group><filemode>644</filemode><dirmode>755</dirmode></mapper>
                 </data>
                 <data>
-                  <src>${package.tree}/logrotate.d</src><type>directory</type><missingSrc>ignore</missingSrc><conffile>true</conffile>
-                  <mapper><type>perm</type><prefix>/etc/logrotate.d</prefix><user>root</user><group>root</group><filemode>644</filemode><dirmode>755</dirmode></mapper>
-                </data>
-                <data>
                   <type>template</type><paths><path>/etc/ha-arbiter</path><path>/var/lib/ha-arbiter</path></paths>
                   <mapper><type>perm</type><user>root</user><group>root</group><dirmode>755</dirmode></mapper>
                 </data>

@@ -22,6 +22,5 @@
     <fileSet><directory>${package.tree}/completion</directory><outputDirectory>usr/share/bash-completion/completions</outputDirectory></fileSet>
     <fileSet><directory>${package.tree}/samples</directory><outputDirectory>etc/ha-arbiter/samples</outputDirectory></fileSet>
     <fileSet><directory>${package.tree}/default</directory><outputDirectory>etc/default</outputDirectory></fileSet>
-    <fileSet><directory>${package.tree}/logrotate.d</directory><outputDirectory>etc/logrotate.d</outputDirectory></fileSet>
   </fileSets>
 </assembly>

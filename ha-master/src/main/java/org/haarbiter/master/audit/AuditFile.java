@@ -11,9 +11,11 @@ import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.FileAttribute;
 import java.nio.file.attribute.PosixFilePermission;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
@@ -28,7 +30,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Appends the audit log to a file, one JSON object per line, each event once. After a restart it continues from the
- * last index in the file, or in FILE.1 if logrotate has just moved the file. The authoritative log is in the replicated
+ * last index in the file, or in FILE.1 if it has just been rotated. The authoritative log is in the replicated
  * state; the file is for operators and log collectors. A separate thread writes, so that a slow disk delays no
  * decision. A failed write is retried with the next event.
  */
@@ -37,11 +39,15 @@ public final class AuditFile implements AutoCloseable {
     private static final int TAIL_BYTES = 1 << 20;
     private static final long RETRY_MILLIS = 5_000;
 
+    /** The size limit is divided into this many files, so that a rotation deletes only a small part of the log. */
+    private static final int SEGMENTS = 10;
+
     /** Not world-readable: the file reveals operator actions and the topology. */
     private static final FileAttribute<Set<PosixFilePermission>> FILE_PERMISSIONS =
             PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-r-----"));
 
     private final Path file;
+    private final long maxBytes;
     private final StateCodec codec;
     private final Thread thread;
     private final Object lock = new Object();
@@ -53,10 +59,12 @@ public final class AuditFile implements AutoCloseable {
     /**
      * Opens or creates the file.
      *
+     * @param maxBytes the size of the file and its rotated files together, beyond which the oldest are deleted
      * @throws IOException if it cannot be read or created
      */
-    public AuditFile(Path file, StateCodec codec) throws IOException {
+    public AuditFile(Path file, long maxBytes, StateCodec codec) throws IOException {
         this.file = file;
+        this.maxBytes = maxBytes;
         this.codec = codec;
         long last = lastIndexIn(file, codec);
         Path rotated = file.resolveSibling(file.getFileName() + ".1");
@@ -145,6 +153,9 @@ public final class AuditFile implements AutoCloseable {
                 throw e;
             }
             lastIndex = newEvents.get(newEvents.size() - 1).index();
+            if (channel.size() >= maxBytes / SEGMENTS) {
+                rotate();
+            }
             problem = null;
             return true;
         } catch (IOException e) {
@@ -156,6 +167,32 @@ public final class AuditFile implements AutoCloseable {
             LOG.error("{}", unwritable);
             return false;
         }
+    }
+
+    /** Begins a new file, and deletes the oldest ones to make room for it. After a failure or a crash, the next call continues. */
+    private void rotate() throws IOException {
+        ArrayDeque<AuditSegment> segments = new ArrayDeque<>(AuditSegment.list(file));
+        long bytes = maxBytes / SEGMENTS;
+        for (AuditSegment segment : segments) {
+            bytes += Files.size(segment.path());
+        }
+        while (bytes > maxBytes && segments.size() > 1) {
+            Path oldest = segments.removeFirst().path();
+            bytes -= Files.size(oldest);
+            Files.delete(oldest);
+            LOG.info("deleted {}, because the audit log has reached audit-max-megabytes", oldest);
+        }
+        Set<Integer> numbers = segments.stream().map(AuditSegment::number).collect(Collectors.toSet());
+        int free = 1;
+        while (numbers.contains(free)) {
+            free++;
+        }
+        for (AuditSegment segment : segments) {
+            if (segment.number() < free) {
+                Files.move(segment.path(), segment.rotated().path());
+            }
+        }
+        Files.createFile(file, FILE_PERMISSIONS);
     }
 
     private static long lastIndexIn(Path file, StateCodec codec) throws IOException {

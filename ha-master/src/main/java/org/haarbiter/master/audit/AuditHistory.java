@@ -10,13 +10,10 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.function.Function;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import java.util.zip.GZIPInputStream;
 import org.haarbiter.common.model.text.ErrorText;
@@ -82,7 +79,8 @@ public final class AuditHistory {
         if (recent.size() >= ClusterState.MAX_RECENT_EVENTS && oldestMillis > sinceMillis) {
             long firstRecentIndex = recent.get(0).index();
             boolean dropped = false;
-            for (Path segment : files()) {
+            for (AuditSegment listed : AuditSegment.list(file)) {
+                Path segment = listed.path();
                 if (!Files.exists(segment) || Files.getLastModifiedTime(segment).toMillis() < sinceMillis) {
                     continue;
                 }
@@ -124,7 +122,7 @@ public final class AuditHistory {
      * Returns all events of one group, oldest first. Reads the files only if the state's events do not reach back to
      * the last call for this group.
      *
-     * @param maxEvents the maximum number of events older than the state's, and also of cached events
+     * @param maxEvents the maximum number of events older than the state's, and also of cached events of several groups
      * @throws IOException if a file cannot be read
      */
     public synchronized List<AuditEvent> readGroup(String group, ClusterState state, int maxEvents) throws IOException {
@@ -142,6 +140,7 @@ public final class AuditHistory {
                                     .filter(event -> event.index() > cached.index()
                                             && event.group().equals(group)))
                     .toList();
+            events = List.copyOf(events.subList(Math.max(0, events.size() - maxEvents - recent.size()), events.size()));
             newestIndex = Math.max(newestIndex, cached.index());
         } else {
             events = readSince(0, state, event -> event.group().equals(group) ? event : null, maxEvents)
@@ -151,7 +150,10 @@ public final class AuditHistory {
         int cachedCount = cache.values().stream()
                 .mapToInt(entry -> entry.events().size() + 1)
                 .sum();
-        for (Iterator<GroupEvents> oldest = cache.values().iterator(); cachedCount > maxEvents; oldest.remove()) {
+        // This group stays even if it alone is too large. Otherwise each poll would read all files.
+        for (Iterator<GroupEvents> oldest = cache.values().iterator();
+                cachedCount > maxEvents && cache.size() > 1;
+                oldest.remove()) {
             cachedCount -= oldest.next().events().size() + 1;
         }
         return events;
@@ -174,23 +176,5 @@ public final class AuditHistory {
         boolean gzipped = segment.toString().endsWith(".gz");
         return new BufferedReader(
                 new InputStreamReader(gzipped ? new GZIPInputStream(in) : in, StandardCharsets.UTF_8));
-    }
-
-    /** The log's files, the oldest first. */
-    private List<Path> files() throws IOException {
-        Path current = file.toAbsolutePath();
-        Pattern rotated = Pattern.compile(Pattern.quote(current.getFileName() + ".") + "([0-9]{1,6})(\\.gz)?");
-        record Segment(Path path, int number) {}
-        List<Segment> segments = new ArrayList<>(List.of(new Segment(current, 0)));
-        try (Stream<Path> siblings = Files.list(current.resolveSibling("."))) {
-            siblings.forEach(path -> {
-                Matcher matcher = rotated.matcher(path.getFileName().toString());
-                if (matcher.matches()) {
-                    segments.add(new Segment(path, Integer.parseInt(matcher.group(1))));
-                }
-            });
-        }
-        segments.sort(Comparator.comparingInt(Segment::number).reversed());
-        return segments.stream().map(Segment::path).toList();
     }
 }

@@ -185,7 +185,8 @@ public final class MasterNode implements AutoCloseable {
         this.registry = registry;
         this.metrics = new MasterMetrics(registry);
         Timing timing = settings.timing();
-        this.audit = new AuditFile(settings.storage().auditFile(), codec);
+        this.audit = new AuditFile(
+                settings.storage().auditFile(), (long) settings.storage().auditMaxMegabytes() << 20, codec);
         this.history = new AuditHistory(settings.storage().auditFile(), codec);
         this.stamps = stampAuthenticator(settings.security().tls());
         this.shared = new SharedSettingsTracker(settings, Ticker.SYSTEM.nanos());

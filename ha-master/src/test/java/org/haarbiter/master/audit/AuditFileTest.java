@@ -9,6 +9,7 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeMap;
+import java.util.stream.LongStream;
 import org.haarbiter.master.codec.StateCodec;
 import org.haarbiter.master.core.state.AuditEvent;
 import org.junit.jupiter.api.Test;
@@ -16,6 +17,8 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Each event appears in the audit log exactly once, even if the file is rotated. */
 class AuditFileTest {
+    private static final long MAX_BYTES = 20_000;
+
     private final StateCodec codec = new StateCodec();
 
     private static List<AuditEvent> events(long lastIndex) {
@@ -27,7 +30,7 @@ class AuditFileTest {
     }
 
     private void write(Path file, long lastIndex) throws IOException {
-        try (AuditFile audit = new AuditFile(file, codec)) {
+        try (AuditFile audit = new AuditFile(file, MAX_BYTES, codec)) {
             audit.offer(events(lastIndex));
         }
     }
@@ -89,10 +92,43 @@ class AuditFileTest {
     void writesToNewFileAfterRotation(@TempDir Path directory) throws IOException {
         Path file = directory.resolve("audit.jsonl");
         write(file, 3);
-        try (AuditFile audit = new AuditFile(file, codec)) {
+        try (AuditFile audit = new AuditFile(file, MAX_BYTES, codec)) {
             Files.move(file, directory.resolve("audit.jsonl.1"));
             audit.offer(events(4));
         }
         assertThat(indexes(file)).containsExactly(4L);
+    }
+
+    @Test
+    void keepsTheNewestEventsWithinItsSizeLimit(@TempDir Path directory) throws IOException {
+        Path file = directory.resolve("audit.jsonl");
+        for (int last = 5; last <= 400; last += 5) {
+            write(file, last);
+        }
+
+        List<Long> kept = new ArrayList<>();
+        long bytes = 0;
+        for (AuditSegment segment : AuditSegment.list(file)) {
+            kept.addAll(indexes(segment.path()));
+            bytes += Files.size(segment.path());
+        }
+        assertThat(bytes).isBetween(MAX_BYTES * 7 / 10, MAX_BYTES);
+        assertThat(kept)
+                .containsExactlyElementsOf(
+                        LongStream.rangeClosed(401 - kept.size(), 400).boxed().toList());
+    }
+
+    @Test
+    void continuesAnInterruptedRotation(@TempDir Path directory) throws IOException {
+        Path file = directory.resolve("audit.jsonl");
+        Files.writeString(directory.resolve("audit.jsonl.1.gz"), "newer");
+        Files.writeString(directory.resolve("audit.jsonl.3"), "older");
+
+        write(file, 30);
+
+        assertThat(file).isEmptyFile();
+        assertThat(indexes(directory.resolve("audit.jsonl.1"))).hasSize(30);
+        assertThat(directory.resolve("audit.jsonl.2.gz")).hasContent("newer");
+        assertThat(directory.resolve("audit.jsonl.3")).hasContent("older");
     }
 }

@@ -107,6 +107,18 @@ class AuditHistoryTest {
     }
 
     @Test
+    void cachesTheNewestEventsOfAGroupWithALongHistory() throws IOException {
+        Path file = Files.writeString(directory.resolve("audit.jsonl"), lines(1, 2_500));
+        AuditHistory history = new AuditHistory(file, codec);
+        assertThat(history.readGroup("orders", stateWith(501, 2_500), 100)).hasSize(2_100);
+
+        Files.delete(file);
+        assertThat(history.readGroup("orders", stateWith(511, 2_510), 100))
+                .extracting(AuditEvent::index)
+                .containsExactlyElementsOf(indexes(411, 2_510));
+    }
+
+    @Test
     void skipsFilesWhenStateIsComplete() throws IOException {
         AuditHistory.Range range = new AuditHistory(directory.resolve("none/audit.jsonl"), codec)
                 .readSince(0, stateWith(1, 3), event -> event.index() == 2 ? event : null, 100);

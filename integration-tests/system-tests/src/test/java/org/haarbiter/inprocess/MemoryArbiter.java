@@ -130,6 +130,7 @@ final class MemoryArbiter implements AutoCloseable {
                 new MasterSettings.Storage(
                         home.resolve("raft"),
                         home.resolve("audit.jsonl"),
+                        256,
                         1_000,
                         new MasterSettings.Backups(home.resolve("backups"), 0, 1)),
                 timing,
