@@ -5,8 +5,10 @@ import io.prometheus.client.Counter;
 import io.prometheus.client.Gauge;
 import io.prometheus.client.Histogram;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.SortedSet;
 import org.haarbiter.common.model.DataLoss;
@@ -73,6 +75,9 @@ final class MasterMetrics {
 
     /** The site label of each series of {@link #memberUp}, by group and member. */
     private final Map<String, Map<String, String>> memberSites = new HashMap<>();
+
+    /** The kind label of each series of {@link #auditEvents}, by group. */
+    private final Map<String, Set<String>> auditedKinds = new HashMap<>();
 
     MasterMetrics(CollectorRegistry registry) {
         leader = Gauge.build("ha_master_leader", "1 if this master is the leader, otherwise 0")
@@ -232,10 +237,17 @@ final class MasterMetrics {
 
     /** Records an applied entry; {@code isLeader} keeps log replay after a restart out of the counters. */
     void onApplied(ClusterState before, ClusterState after, Iterable<AuditEvent> events, boolean isLeader) {
+        if (isLeader) {
+            countEvents(events);
+        }
         after.changedSince(before)
                 .forEach(group -> groupEpoch.labels(group.name()).set((double) group.epoch()));
         if (!after.tombstones().equals(before.tombstones())) {
             after.tombstones().keySet().forEach(groupEpoch::remove);
+            for (String name : after.tombstones().keySet()) {
+                auditedKinds.getOrDefault(name, Set.of()).forEach(kind -> auditEvents.remove(name, kind));
+                auditedKinds.remove(name);
+            }
         }
         if (after.groups().size() < before.groups().size()
                 || !after.tombstones().equals(before.tombstones())) {
@@ -248,11 +260,12 @@ final class MasterMetrics {
                         readinessNanos.remove(name);
                     });
         }
-        if (!isLeader) {
-            return;
-        }
+    }
+
+    private void countEvents(Iterable<AuditEvent> events) {
         for (AuditEvent event : events) {
             auditEvents.labels(event.group(), event.kind()).inc();
+            auditedKinds.computeIfAbsent(event.group(), name -> new HashSet<>()).add(event.kind());
             SwitchStep step = SwitchStep.of(event);
             WriteOutage outage =
                     step == SwitchStep.SWITCH_COMPLETED ? event.switchFacts().outage() : null;

@@ -123,6 +123,8 @@ final class PeerLink {
             if (confirmed) {
                 future.complete(null);
             } else {
+                // A master that cannot be reached asks to be added again and again.
+                awaitingReady.removeIf(CompletableFuture::isDone);
                 awaitingReady.add(future);
             }
         });

@@ -4,12 +4,15 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.prometheus.client.CollectorRegistry;
 import java.util.List;
+import java.util.Map;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import org.haarbiter.common.model.DataLoss;
 import org.haarbiter.common.model.Proof;
 import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Detection;
+import org.haarbiter.master.core.state.GroupTombstone;
 import org.haarbiter.master.core.state.SwitchFacts;
 import org.haarbiter.master.core.state.SwitchStep;
 import org.haarbiter.master.core.state.WriteOutage;
@@ -76,5 +79,38 @@ class MasterMetricsTest {
 
         assertThat(outage("count", "failover", "false")).isZero();
         assertThat(outage("count", "switchover", "false")).isZero();
+    }
+
+    @Test
+    void dropsTheEventCountsOfADeletedGroup() {
+        applySwitch(failover(false), true);
+        String[] labels = {"group", "kind"};
+        String[] values = {"g", SwitchStep.SWITCH_STARTED.kind()};
+        assertThat(registry.getSampleValue("ha_audit_events_total", labels, values))
+                .isEqualTo(1);
+
+        ClusterState empty = ClusterState.empty();
+        ClusterState deleted = new ClusterState(
+                empty.formatVersion(),
+                empty.groups(),
+                empty.registered(),
+                empty.changes(),
+                null,
+                empty.sites(),
+                empty.records(),
+                empty.reports(),
+                empty.endpoints(),
+                empty.removedEndpoints(),
+                new TreeMap<>(Map.of("g", new GroupTombstone(3, new TreeSet<>(), false, "", null))),
+                0,
+                List.of(),
+                empty.enrollments(),
+                empty.transitions(),
+                empty.acknowledged(),
+                empty.config());
+        metrics.onApplied(empty, deleted, List.of(), false);
+
+        assertThat(registry.getSampleValue("ha_audit_events_total", labels, values))
+                .isNull();
     }
 }
