@@ -29,6 +29,7 @@ import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.LogTruncator;
 import org.haarbiter.agent.engine.ManagedAccounts;
 import org.haarbiter.agent.engine.Observation;
+import org.haarbiter.agent.engine.disk.ErrantDirectory;
 import org.haarbiter.common.join.CertificateRenewer;
 import org.haarbiter.common.join.JoinRoute;
 import org.haarbiter.common.join.JoinTransport;
@@ -118,6 +119,7 @@ public final class AgentNode implements AutoCloseable {
     private final UsageSampler usageSampler = new UsageSampler();
     private final SourceNameWatcher sourceName = new SourceNameWatcher(this::onSourceMoved);
     private final StateDirectoryProbe stateProbe;
+    private volatile @Nullable Problem errantDirectoryProblem;
     private final AdoptionMarker adoption;
     private final PreparationRunner preparation;
     private final ExecutorService adoptionWriter =
@@ -311,7 +313,7 @@ public final class AgentNode implements AutoCloseable {
                 },
                 peers,
                 this::hostStatus,
-                stateDirectory.resolve("errant-transactions"),
+                ErrantDirectory.in(stateDirectory),
                 linkLoop.executor(),
                 watchdog,
                 virtualIps,
@@ -464,6 +466,8 @@ public final class AgentNode implements AutoCloseable {
     private void probeStateDirectory(Path directory) throws IOException {
         // A stop hook or a watchdog may have killed the server since this agent started.
         killFile.load();
+        errantDirectoryProblem =
+                ErrantDirectory.measure(ErrantDirectory.in(directory)).problem();
         StateDirectoryProbe.writeFile(directory);
         lastWrite.persist(StateDirectoryProbe.INTERVAL.toMillis());
     }
@@ -655,6 +659,10 @@ public final class AgentNode implements AutoCloseable {
         Problem stateProblem = epochProblem != null ? epochProblem : stateProbe.problem();
         if (stateProblem != null) {
             problems.add(stateProblem);
+        }
+        Problem errantProblem = errantDirectoryProblem;
+        if (errantProblem != null) {
+            problems.add(errantProblem);
         }
         Problem adoptionProblem = adoption.problem();
         if (adoptionProblem != null) {

@@ -58,7 +58,8 @@ final class GroupProblemFinder {
             ProblemCode.SOURCE_NOT_VERIFIED,
             ProblemCode.CONNECTION_NOT_SECURE,
             ProblemCode.NO_SWITCHOVER_BEFORE_STOP,
-            ProblemCode.REBUILD_TOOL_MISSING);
+            ProblemCode.REBUILD_TOOL_MISSING,
+            ProblemCode.SAVED_TRANSACTIONS_ACCUMULATE);
 
     /**
      * The group's state and problems.

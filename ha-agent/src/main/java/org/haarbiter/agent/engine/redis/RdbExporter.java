@@ -19,6 +19,7 @@ import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.ErrantTransactions;
 import org.haarbiter.agent.engine.disk.DurableFiles;
+import org.haarbiter.agent.engine.disk.ErrantDirectory;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.model.text.ErrorText;
@@ -31,8 +32,6 @@ import org.jspecify.annotations.Nullable;
 final class RdbExporter {
     private static final String OPERATION = "exporting errant transactions";
     private static final long POLL_NANOS = 10_000_000;
-    private static final FileAttribute<Set<PosixFilePermission>> OWNER_DIRECTORY =
-            PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------"));
     private static final FileAttribute<Set<PosixFilePermission>> OWNER_FILE =
             PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"));
 
@@ -71,8 +70,8 @@ final class RdbExporter {
         Path noteFile = directory.resolve(name + ".txt");
         try {
             if (!Files.exists(file)) {
+                ErrantDirectory.measure(directory).prepareSave();
                 Path snapshot = snapshot(server, deadline);
-                Files.createDirectories(directory, OWNER_DIRECTORY);
                 Files.deleteIfExists(partFile);
                 Files.createFile(partFile, OWNER_FILE);
                 // Redis has just recreated the file, so a link there was planted, possibly to a file that the server

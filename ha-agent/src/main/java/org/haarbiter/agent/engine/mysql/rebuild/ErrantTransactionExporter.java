@@ -23,6 +23,7 @@ import java.util.function.Supplier;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.ErrantTransactions;
 import org.haarbiter.agent.engine.disk.DurableFiles;
+import org.haarbiter.agent.engine.disk.ErrantDirectory;
 import org.haarbiter.agent.engine.mysql.client.BinlogEncryption;
 import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.settings.Credentials;
@@ -38,8 +39,6 @@ public final class ErrantTransactionExporter {
     private static final Logger LOG = LoggerFactory.getLogger(ErrantTransactionExporter.class);
 
     private static final String OPERATION = "exporting the errant transactions";
-    private static final FileAttribute<Set<PosixFilePermission>> DIRECTORY_PERMISSIONS =
-            PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------"));
     private static final FileAttribute<Set<PosixFilePermission>> FILE_PERMISSIONS =
             PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"));
 
@@ -135,7 +134,7 @@ public final class ErrantTransactionExporter {
         Path partialFile = directory.resolve(file.getFileName() + ".part");
         try {
             if (!Files.exists(file)) {
-                Files.createDirectories(directory, DIRECTORY_PERMISSIONS);
+                ErrantDirectory.measure(directory).prepareSave();
                 Path program = tools.find(selection.program());
                 int first = firstRelevantLog(program, logs, deadlineNanos);
                 Summary written =

@@ -15,6 +15,7 @@ import java.util.regex.Pattern;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.LogTruncator;
 import org.haarbiter.agent.engine.disk.DurableFiles;
+import org.haarbiter.agent.engine.disk.ErrantDirectory;
 import org.haarbiter.agent.engine.disk.RebuildMarker;
 import org.haarbiter.agent.engine.disk.ServerUuidFile;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
@@ -266,9 +267,8 @@ public final class BinlogTruncator implements LogTruncator {
 
     /** Copies the file's header and the tail, which together are a binary log. */
     private Path save(FileChannel log, BinlogTail tail) throws IOException {
-        Path directory = Files.createDirectories(
-                stateDirectory.resolve("errant-transactions"),
-                PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+        Path directory = ErrantDirectory.in(stateDirectory);
+        ErrantDirectory.measure(directory).prepareSave();
         // A server that was restored from a snapshot reuses GTIDs, so they are not a unique name.
         String identity = tail.gtids() + " " + tail.offset() + " " + Files.readString(primaryFile);
         Path file = directory.resolve(
