@@ -25,7 +25,9 @@ Needs root: each host is a network namespace. Timelines, and the logs of failed 
                              SECONDS  the time until the fault is healed; hold, until the group has recovered despite it; or never
   --soak N                 Instead of random episodes, N pauses of 0.1 to 10 s, with a crash after every twentieth, by default in
                            north,north,north. Prints what they cost. N is a multiple of 20; 200 take about half an hour.
-  --query-timeout SECONDS  SQL clients cancel a slow statement with KILL QUERY (default: 1, or 3 with --soak; 0 for never).
+  --endurance MINUTES      Instead of random episodes, failovers and rebuilds on one set of masters and agents with TLS, by default
+                           in north,north,north. From 120 minutes on, it fails if their memory, threads or files do not level off.
+  --query-timeout SECONDS  SQL clients cancel a slow statement with KILL QUERY (default: 1, 3 with --soak or --endurance; 0 for never).
   --automatic-rebuilds     Use the rebuild policy automatic also for a group in one site.
   --ha-client              Also run a bank application with ha-client in two sites, and check every answer about a commit.
 

@@ -194,7 +194,7 @@ class LayersTest {
     @ArchTest
     static final ArchRule BOUNCY_CASTLE_IS_CONFINED_TO_PKI_PACKAGE = noClasses()
             .that()
-            .resideOutsideOfPackage("org.haarbiter.master.pki..")
+            .resideOutsideOfPackages("org.haarbiter.master.pki..", "org.haarbiter.testkit..")
             .should()
             .dependOnClassesThat()
             .resideInAnyPackage("org.bouncycastle..");

@@ -58,6 +58,15 @@ class ChaosIT {
                 .doesNotContain("healed after all");
     }
 
+    /** Two minutes outlast the first certificates. Each episode is checked too. */
+    @Test
+    void enduranceTestSamplesOneSetOfProcesses() throws Exception {
+        assertThat(ScriptRunner.run(Checkout.root(), "chaos.sh --engine mariadb --endurance 2 --seed 1", 0))
+                .containsPattern("(?s)001 ok .* failover .* [1-9]\\d* renewals")
+                .containsPattern("heap-kb( +\\d+ \\([+-]\\d+\\)){6}\n")
+                .contains("endurance not judged");
+    }
+
     @Test
     void findsWritesLostWithExitedReplica() throws Exception {
         assertThat(runWithMutant(

@@ -23,6 +23,7 @@ import org.haarbiter.testkit.ChildServer;
 import org.haarbiter.testkit.DatabaseServer;
 import org.haarbiter.testkit.MysqlServer;
 import org.haarbiter.testkit.VirtualNetwork.Node;
+import org.haarbiter.testkit.cluster.DaemonSetup;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
 
@@ -37,8 +38,8 @@ final class ChaosCluster implements AutoCloseable {
             Executors.newSingleThreadScheduledExecutor(DaemonThreads.factory("supervisor"));
     private final Future<?> supervision;
 
-    ChaosCluster(TestClusterSpec spec) throws IOException, SQLException {
-        cluster = TestCluster.open(spec);
+    ChaosCluster(TestClusterSpec spec, DaemonSetup setup) throws IOException {
+        cluster = TestCluster.openWith(spec, setup);
         cluster.masters().names().forEach(name -> hosts.put(name, SupervisedHost.ofMaster(cluster, name)));
         for (DatabaseServer server : cluster.servers().group().servers()) {
             hosts.put(server.name(), SupervisedHost.ofMember(cluster, (ChildServer) server));
@@ -76,9 +77,9 @@ final class ChaosCluster implements AutoCloseable {
                 .toList();
     }
 
-    List<String> unexpectedExits() {
+    List<String> takeUnexpectedExits() {
         return hosts.values().stream()
-                .flatMap(host -> host.unexpectedExits().stream())
+                .flatMap(host -> host.takeUnexpectedExits().stream())
                 .toList();
     }
 

@@ -5,7 +5,6 @@ import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.sql.SQLException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Iterator;
@@ -21,6 +20,7 @@ import java.util.stream.Stream;
 import org.haarbiter.testkit.Checkout;
 import org.haarbiter.testkit.VirtualNetwork;
 import org.haarbiter.testkit.chaos.EpisodeGenerator.Episode;
+import org.haarbiter.testkit.cluster.DaemonSetup;
 import org.haarbiter.testkit.cluster.EnumNames;
 import org.haarbiter.testkit.cluster.SiteClients;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
@@ -63,6 +63,9 @@ public final class ChaosMain implements Callable<Integer> {
     @Option(names = "--soak")
     private @Nullable Integer soakPauses;
 
+    @Option(names = "--endurance")
+    private @Nullable Integer enduranceMinutes;
+
     @Option(names = "--query-timeout")
     private @Nullable Integer givenQueryTimeoutSeconds;
 
@@ -74,6 +77,7 @@ public final class ChaosMain implements Callable<Integer> {
 
     private final Map<String, Integer> verdicts = new TreeMap<>();
     private @Nullable SoakPlan soak;
+    private @Nullable EnduranceRun endurance;
     private @Nullable ChaosCluster chaos;
     private Path workDir = Path.of("");
     private Path output = Path.of("");
@@ -111,9 +115,13 @@ public final class ChaosMain implements Callable<Integer> {
                         ? ", seed " + seed + ", " + (soak == null ? minutes + " min" : soakPauses + " pauses")
                         : "")
                 + "; timelines and logs go to " + Files.createDirectory(output));
+        endurance = enduranceMinutes == null ? null : new EnduranceRun(minutes, output.resolve("samples"));
         try {
             while (plan.hasNext() && consecutiveErrors < MAX_ERRORS) {
                 run(plan.next(), output.resolve(String.format(Locale.ROOT, "%03d", ++episodes)));
+            }
+            if (endurance != null) {
+                reportEndurance(endurance);
             }
         } finally {
             closeCluster();
@@ -126,11 +134,28 @@ public final class ChaosMain implements Callable<Integer> {
         return failed == 0 ? 0 : 1;
     }
 
+    private void reportEndurance(EnduranceRun run) throws IOException {
+        run.close();
+        List<String> failures = run.failures(consecutiveErrors < MAX_ERRORS);
+        failed += failures.isEmpty() ? 0 : 1;
+        String text = run.report(failures);
+        System.out.println(text);
+        Files.writeString(output.resolve("endurance.txt"), text + "\n");
+        WorkDirectories.saveLogs(workDir, output.resolve("logs"));
+    }
+
     private Iterator<Episode> plan() {
+        if (enduranceMinutes != null) {
+            require(
+                    givenEpisodes.isEmpty() && soakPauses == null,
+                    "--endurance chooses its own episodes, so it excludes --episode and --soak.");
+            minutes = enduranceMinutes;
+        }
         require(ENGINES.contains(engine), "--engine must be one of " + ENGINES + ", got '" + engine + "'.");
         require(
                 minutes >= 1 && minutes <= MAX_MINUTES,
-                "--minutes must be 1 to " + MAX_MINUTES + ", got " + minutes + ".");
+                (enduranceMinutes == null ? "--minutes" : "--endurance") + " must be 1 to " + MAX_MINUTES + ", got "
+                        + minutes + ".");
         require(
                 sites.size() != 1 && sites.size() <= 4 && TestTopology.SITES.containsAll(sites),
                 "--sites must be north, south or west for each of 2 to 4 members, got " + sites + ".");
@@ -147,10 +172,11 @@ public final class ChaosMain implements Callable<Integer> {
                 soakPauses == null ? givenEpisodes.stream().map(this::parse).toList() : planSoak(soakPauses);
         VirtualNetwork.unavailableReason().ifPresent(reason -> require(false, reason));
         long deadline = System.nanoTime() + Duration.ofMinutes(minutes).toNanos();
-        return given.isEmpty()
+        Stream<Episode> endless = enduranceMinutes == null
                 ? Stream.generate(new EpisodeGenerator(seed, sites))
-                        .takeWhile(next -> System.nanoTime() - deadline < 0)
-                        .iterator()
+                : EnduranceRun.episodes(seed, sitesOrOneSite());
+        return given.isEmpty()
+                ? endless.takeWhile(next -> System.nanoTime() - deadline < 0).iterator()
                 : given.iterator();
     }
 
@@ -161,23 +187,29 @@ public final class ChaosMain implements Callable<Integer> {
                 "--soak must be a multiple of " + round + " up to " + MAX_PAUSES + ", got " + pauses + ".");
         require(givenEpisodes.isEmpty(), "--soak chooses its own episodes, so it excludes --episode.");
         soak = new SoakPlan(engine.equals("redis"));
-        List<String> layout = sites.isEmpty() ? List.of("north", "north", "north") : sites;
         return SoakPlan.faults(seed, pauses / round).stream()
-                .map(fault -> new Episode(layout, List.of(fault)))
+                .map(fault -> new Episode(sitesOrOneSite(), List.of(fault)))
                 .toList();
+    }
+
+    private List<String> sitesOrOneSite() {
+        return sites.isEmpty() ? List.of("north", "north", "north") : sites;
+    }
+
+    private boolean hasAutomaticRebuilds() {
+        return automaticRebuilds || (enduranceMinutes != null && !engine.equals("redis"));
     }
 
     private int queryTimeoutSeconds() {
         // A shorter timeout can expire between the end of a host's pause and its fence; see "Query timeouts on MariaDB"
         // in design-notes.md.
-        int defaultSeconds = soakPauses == null ? 1 : 3;
+        int defaultSeconds = soakPauses == null && enduranceMinutes == null ? 1 : 3;
         return givenQueryTimeoutSeconds == null ? defaultSeconds : givenQueryTimeoutSeconds;
     }
 
     private Episode parse(String text) {
         Episode episode = new Episode(
-                sites.isEmpty() ? List.of("north", "north", "south") : sites,
-                Stream.of(text.split(",", -1)).map(ScheduledFault::parse).toList());
+                sites.isEmpty() ? List.of("north", "north", "south") : sites, ScheduledFault.parseAll(text));
         for (ScheduledFault fault : episode.faults()) {
             require(
                     fault.target().memberIndex < episode.sites().size(),
@@ -196,18 +228,22 @@ public final class ChaosMain implements Callable<Integer> {
         String layout = "--sites " + String.join(",", episode.sites());
         EpisodeRunner.Result result;
         try {
+            ChaosCluster current = clusterFor(episode);
+            if (endurance != null) {
+                endurance.beforeEpisode(current.cluster());
+            }
             EpisodeRunner runner = new EpisodeRunner(
-                    clusterFor(episode),
+                    current,
                     episode.faults(),
                     leaders.isEmpty() ? null : leaders.get((episodes - 1) % leaders.size()),
-                    automaticRebuilds
+                    hasAutomaticRebuilds()
                             || engine.equals("redis")
                             || episode.sites().stream().distinct().count() > 1,
                     soak);
             layout = runner.layoutOptions();
             result = runner.run(episodes * SiteClients.IDS_PER_RUN, queryTimeoutSeconds(), haClient);
             consecutiveErrors = 0;
-        } catch (IOException | SQLException | ExecutionException | RuntimeException e) {
+        } catch (IOException | ExecutionException | RuntimeException e) {
             StringWriter trace = new StringWriter();
             e.printStackTrace(new PrintWriter(trace));
             Violation error = new Violation(Violation.Kind.ERROR, String.format("%.300s", e.getMessage()));
@@ -220,7 +256,7 @@ public final class ChaosMain implements Callable<Integer> {
                 layout + " --episode "
                         + episode.faults().stream().map(Object::toString).collect(Collectors.joining(",")),
                 directory);
-        if (!result.reusable()) {
+        if (!result.reusable() && endurance == null) {
             closeCluster();
         }
     }
@@ -244,7 +280,7 @@ public final class ChaosMain implements Callable<Integer> {
             lines.add("logs: " + WorkDirectories.saveLogs(workDir, directory));
             lines.add("repeat: scripts/chaos.sh --engine " + engine + " " + options
                     + (givenQueryTimeoutSeconds != null ? " --query-timeout " + givenQueryTimeoutSeconds : "")
-                    + (automaticRebuilds ? " --automatic-rebuilds" : "") + (haClient ? " --ha-client" : ""));
+                    + (hasAutomaticRebuilds() ? " --automatic-rebuilds" : "") + (haClient ? " --ha-client" : ""));
         }
         String text = String.join("\n    ", lines);
         System.out.println(text);
@@ -254,16 +290,19 @@ public final class ChaosMain implements Callable<Integer> {
         }
     }
 
-    private ChaosCluster clusterFor(Episode episode) throws IOException, SQLException {
+    private ChaosCluster clusterFor(Episode episode) throws IOException {
         ChaosCluster current = chaos;
         if (current == null || !current.cluster().spec().memberSites().equals(episode.sites())) {
             closeCluster();
             workDir = WorkDirectories.createTemporary("ha-arbiter-chaos-");
-            current = new ChaosCluster(TestClusterSpec.withProductDefaults(
-                    EnumNames.parse(Engine.class, engine),
-                    episode.sites(),
-                    workDir,
-                    automaticRebuilds ? "rebuild: {policy: automatic}\n" : ""));
+            current = new ChaosCluster(
+                    TestClusterSpec.withProductDefaults(
+                            EnumNames.parse(Engine.class, engine),
+                            episode.sites(),
+                            workDir,
+                            (hasAutomaticRebuilds() ? "rebuild: {policy: automatic}\n" : "")
+                                    + (endurance == null ? "" : EnduranceRun.MASTER_SETTINGS)),
+                    endurance == null ? DaemonSetup.NONE : endurance);
             chaos = current;
         }
         return current;

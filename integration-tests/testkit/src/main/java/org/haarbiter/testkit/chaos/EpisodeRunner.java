@@ -205,7 +205,7 @@ final class EpisodeRunner {
                 addFirst(Kind.STUCK, banks.checkServed(RESUME_TIMEOUT));
             }
         }
-        chaos.unexpectedExits().forEach(exit -> violations.add(new Violation(Kind.CRASHED, exit)));
+        chaos.takeUnexpectedExits().forEach(exit -> violations.add(new Violation(Kind.CRASHED, exit)));
         RunVerifier verifier = new RunVerifier(cluster, clients, before);
         GroupView after = cluster.api().group(TestCluster.GROUP);
         List<SwitchView> switches = verifier.switches();
@@ -362,7 +362,7 @@ final class EpisodeRunner {
 
     /** The members that became writable in this episode before a time on the wall clock, in order. */
     private List<String> promotedBefore(long millis) {
-        return cluster.api().switches(TestCluster.GROUP).stream()
+        return cluster.api().recentSwitches(TestCluster.GROUP).stream()
                 .filter(view -> view.epoch() > before.epoch()
                         && view.outcome().equals("completed")
                         && view.durationMillis() != null

@@ -1,6 +1,7 @@
 package org.haarbiter.testkit.chaos;
 
 import java.math.BigDecimal;
+import java.util.List;
 import java.util.Locale;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -135,6 +136,11 @@ record ScheduledFault(Kind kind, Target target, long startMillis, long durationM
                     case "hold" -> HOLD;
                     default -> millis(parts.group(4));
                 });
+    }
+
+    /** Parses the faults of an episode, which are separated by commas. */
+    static List<ScheduledFault> parseAll(String text) {
+        return Stream.of(text.split(",", -1)).map(ScheduledFault::parse).toList();
     }
 
     boolean isPermanent() {

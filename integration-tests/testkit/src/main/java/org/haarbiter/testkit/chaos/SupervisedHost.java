@@ -142,9 +142,11 @@ final class SupervisedHost {
                 .allMatch(service -> service.process.isAlive() && service.process.pid() != service.stoppedPid);
     }
 
-    /** The exits that neither a fault nor an agent caused. */
-    synchronized List<String> unexpectedExits() {
-        return List.copyOf(unexpectedExits);
+    /** The exits that neither a fault nor an agent caused, since the last call. */
+    synchronized List<String> takeUnexpectedExits() {
+        List<String> exits = List.copyOf(unexpectedExits);
+        unexpectedExits.clear();
+        return exits;
     }
 
     /** Kills the server or master, and keeps it down. */

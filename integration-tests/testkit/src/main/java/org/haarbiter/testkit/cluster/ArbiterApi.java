@@ -63,8 +63,8 @@ public final class ArbiterApi {
 
     private @Nullable IOException lastError;
 
-    /** How to reach masters that have TLS. */
-    record Login(SSLSocketFactory sockets, String token) {}
+    /** How to reach masters that have TLS. Without a token, the sockets must present a certificate. */
+    record Login(SSLSocketFactory sockets, @Nullable String token) {}
 
     public ArbiterApi(List<HostPort> masters, Host host) {
         this(masters, host, null);
@@ -108,6 +108,12 @@ public final class ArbiterApi {
     /** Returns the group's recent switches, newest first. Empty if the wait for a leader times out. */
     public List<SwitchView> switches(String group) {
         AuditLogView log = queryLeader("/v1/log?group=" + group, AuditLogView.class);
+        return log == null ? List.of() : log.switches();
+    }
+
+    /** The same from the leader's state alone. A query of the audit files would fill a cache, which looks like a leak for hours. */
+    public List<SwitchView> recentSwitches(String group) {
+        AuditLogView log = queryLeader("/v1/log?after=1&group=" + group, AuditLogView.class);
         return log == null ? List.of() : log.switches();
     }
 
@@ -350,7 +356,9 @@ public final class ArbiterApi {
                         .openConnection();
         if (login != null) {
             ((HttpsURLConnection) connection).setSSLSocketFactory(login.sockets());
-            connection.setRequestProperty("Authorization", "Bearer " + login.token());
+            if (login.token() != null) {
+                connection.setRequestProperty("Authorization", "Bearer " + login.token());
+            }
         }
         connection.setConnectTimeout(TIMEOUT_MILLIS);
         connection.setReadTimeout(TIMEOUT_MILLIS);

@@ -15,10 +15,12 @@ final class DaemonProcesses {
     private final String program;
     private final Path workDir;
     private final String prefix;
+    private final DaemonSetup setup;
     private final TreeMap<String, ChildProcess> processes = new TreeMap<>();
 
     /** Creates an empty set. Each process, and its directory in {@code workDir}, is named {@code prefix + name}. */
-    DaemonProcesses(String program, Path workDir, String prefix) {
+    DaemonProcesses(String program, Path workDir, String prefix, DaemonSetup setup) {
+        this.setup = setup;
         this.program = program;
         this.workDir = workDir;
         this.prefix = prefix;
@@ -46,8 +48,9 @@ final class DaemonProcesses {
     /** Writes a configuration file and registers its process, without starting it. */
     ChildProcess configure(String name, Host host, String config) throws IOException {
         Files.createDirectories(directory(name));
-        Files.writeString(configFile(name), config);
-        return register(name, host, launcher(List.of()), configFile(name), directory(name));
+        DaemonSetup.Daemon daemon = new DaemonSetup.Daemon(program.equals("ha-master"), name, host, directory(name));
+        Files.writeString(configFile(name), setup.prepare(daemon) + config);
+        return register(name, host, launcher(setup.environment(daemon)), configFile(name), directory(name));
     }
 
     /** Registers a process without starting it. It replaces any process of that name. */

@@ -40,7 +40,7 @@ public final class RunVerifier {
 
     /** The switches of this run that selected a primary, oldest first. */
     public List<SwitchView> switches() {
-        return cluster.api().switches(TestCluster.GROUP).stream()
+        return cluster.api().recentSwitches(TestCluster.GROUP).stream()
                 .filter(s -> before != null && s.epoch() > before.epoch())
                 .filter(s -> !s.to().isEmpty() && !s.outcome().equals("aborted"))
                 .sorted(Comparator.comparingLong(SwitchView::epoch))

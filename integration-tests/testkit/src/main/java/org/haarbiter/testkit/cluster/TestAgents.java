@@ -28,12 +28,13 @@ public final class TestAgents {
     private final TestServers servers;
     private final DaemonProcesses processes;
 
-    TestAgents(TestClusterSpec spec, TestTopology topology, TestMasters masters, TestServers servers) {
+    TestAgents(
+            TestClusterSpec spec, TestTopology topology, TestMasters masters, TestServers servers, DaemonSetup setup) {
         this.spec = spec;
         this.topology = topology;
         this.masters = masters;
         this.servers = servers;
-        this.processes = new DaemonProcesses("ha-agent", spec.workDir(), "agent-");
+        this.processes = new DaemonProcesses("ha-agent", spec.workDir(), "agent-", setup);
     }
 
     DaemonProcesses processes() {

@@ -25,6 +25,9 @@ import org.haarbiter.testkit.SqlServer;
  * operator would start them, with their files in the work directory. Not thread-safe.
  */
 public final class TestCluster implements AutoCloseable {
+    /** The masters' {@code cluster-id}. */
+    public static final String CLUSTER_ID = "staging";
+
     /** The name of the main group. */
     public static final String GROUP = "members";
 
@@ -46,13 +49,13 @@ public final class TestCluster implements AutoCloseable {
     private final TestServers servers;
     private final TestAgents agents;
 
-    private TestCluster(TestClusterSpec spec, TestTopology topology) throws IOException {
+    private TestCluster(TestClusterSpec spec, TestTopology topology, DaemonSetup setup) throws IOException {
         this.spec = spec;
         this.topology = topology;
         this.dns = new TestDns(spec, topology);
-        this.masters = new TestMasters(spec, topology);
+        this.masters = new TestMasters(spec, topology, setup);
         this.servers = new TestServers(spec, topology);
-        this.agents = new TestAgents(spec, topology, masters, servers);
+        this.agents = new TestAgents(spec, topology, masters, servers, setup);
     }
 
     /** Starts all processes. Use {@link #awaitPrimary} to wait until the group has been adopted. */
@@ -62,7 +65,7 @@ public final class TestCluster implements AutoCloseable {
 
     /** As {@link #open(TestClusterSpec)}, with this MariaDB, Elasticsearch or OpenSearch for the main group. */
     public static TestCluster open(TestClusterSpec spec, ServerBinaries.Program program) throws IOException {
-        return create(spec, cluster -> {
+        return create(spec, DaemonSetup.NONE, cluster -> {
             cluster.servers.useProgram(program);
             cluster.start(MysqlServer::new, List.of());
         });
@@ -78,7 +81,12 @@ public final class TestCluster implements AutoCloseable {
     public static TestCluster open(
             TestClusterSpec spec, Function<ServerSpec, SqlServer> mysqlFactory, List<String> serverSettings)
             throws IOException, SQLException {
-        return create(spec, cluster -> cluster.start(mysqlFactory, serverSettings));
+        return create(spec, DaemonSetup.NONE, cluster -> cluster.start(mysqlFactory, serverSettings));
+    }
+
+    /** As {@link #open(TestClusterSpec)}, with additions to each master and agent. */
+    public static TestCluster openWith(TestClusterSpec spec, DaemonSetup setup) throws IOException {
+        return create(spec, setup, cluster -> cluster.start(MysqlServer::new, List.of()));
     }
 
     /**
@@ -89,19 +97,19 @@ public final class TestCluster implements AutoCloseable {
     public static TestCluster openWithoutArbiter(
             TestClusterSpec spec, Function<ServerSpec, SqlServer> mysqlFactory, List<String> settings)
             throws IOException {
-        return create(spec, cluster -> cluster.servers.start(mysqlFactory, settings));
+        return create(spec, DaemonSetup.NONE, cluster -> cluster.servers.start(mysqlFactory, settings));
     }
 
     private interface Startup {
         void start(TestCluster cluster) throws IOException;
     }
 
-    private static TestCluster create(TestClusterSpec spec, Startup startup) throws IOException {
+    private static TestCluster create(TestClusterSpec spec, DaemonSetup setup, Startup startup) throws IOException {
         Files.createDirectories(spec.workDir());
         TestTopology topology = new TestTopology(spec);
         TestCluster cluster = null;
         try {
-            cluster = new TestCluster(spec, topology);
+            cluster = new TestCluster(spec, topology, setup);
             startup.start(cluster);
             return cluster;
         } catch (IOException | RuntimeException e) {

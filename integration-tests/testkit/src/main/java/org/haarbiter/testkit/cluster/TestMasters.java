@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import javax.net.ssl.SSLSocketFactory;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.CommandResult;
 import org.haarbiter.common.api.StatusView;
@@ -30,11 +31,15 @@ public final class TestMasters {
     private final DaemonProcesses processes;
     private final ArbiterApi api;
 
-    TestMasters(TestClusterSpec spec, TestTopology topology) {
+    TestMasters(TestClusterSpec spec, TestTopology topology, DaemonSetup setup) {
         this.spec = spec;
         this.topology = topology;
-        this.processes = new DaemonProcesses("ha-master", spec.workDir(), "");
-        this.api = new ArbiterApi(addresses(ADMIN_PORT), topology.clientHost());
+        this.processes = new DaemonProcesses("ha-master", spec.workDir(), "", setup);
+        SSLSocketFactory sockets = setup.adminSockets();
+        this.api = new ArbiterApi(
+                addresses(ADMIN_PORT),
+                topology.clientHost(),
+                sockets == null ? null : new ArbiterApi.Login(sockets, null));
     }
 
     DaemonProcesses processes() {
@@ -53,7 +58,7 @@ public final class TestMasters {
         }
         for (int i = 1; i <= spec.masters(); i++) {
             String config = """
-                    cluster-id: staging
+                    cluster-id: %s
                     name: m%d
                     %sdata-directory: raft
                     audit-file: audit.jsonl
@@ -62,6 +67,7 @@ public final class TestMasters {
                     dns:
                       zone: %s
                     %s""".formatted(
+                    TestCluster.CLUSTER_ID,
                     i,
                     masterLines,
                     (spec.masterSettings().contains("adoption:") ? "" : "adoption: automatic\n")
