@@ -243,6 +243,15 @@ public final class HttpListener implements AutoCloseable {
             context.fireUserEventTriggered(event);
         }
 
+        @Override
+        public void channelInactive(ChannelHandlerContext context) {
+            // The timer would keep the connection in memory, and no limit counts closed connections.
+            if (timeout != null) {
+                timeout.cancel(false);
+            }
+            context.fireChannelInactive();
+        }
+
         private void closeAfter(ChannelHandlerContext context, int millis) {
             timeout = context.executor().schedule(() -> context.close(), millis, TimeUnit.MILLISECONDS);
         }

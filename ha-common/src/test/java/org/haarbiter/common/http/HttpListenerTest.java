@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
+import java.lang.ref.WeakReference;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
@@ -19,6 +20,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 import org.haarbiter.common.http.HttpListener.Reply;
 import org.haarbiter.common.polling.Eventually;
 import org.haarbiter.common.tls.TestCa;
@@ -155,6 +157,31 @@ class HttpListenerTest {
                 }
                 assertThat(in.read(body)).isEqualTo(body.length);
             }
+        }
+    }
+
+    @Test
+    void releasesAClosedConnectionBeforeItsIdleTimeout() throws Exception {
+        CompletableFuture<WeakReference<InetSocketAddress>> heldByChannel = new CompletableFuture<>();
+        try (HttpListener listener =
+                new HttpListener("pages", new InetSocketAddress("127.76.0.1", 0), null, THREADS, request -> {
+                    heldByChannel.complete(new WeakReference<>(request.remoteAddress()));
+                    return new Reply(200, "text/plain", "");
+                })) {
+            // The event loop may still refer to the latest connection.
+            for (int i = 0; i < 3; i++) {
+                try (Socket socket = new Socket(InetAddress.getByName("127.76.0.1"), listener.port())) {
+                    socket.setSoTimeout((int) TIMEOUT.toMillis());
+                    socket.getOutputStream().write("GET / HTTP/1.1\r\n\r\n".getBytes(StandardCharsets.US_ASCII));
+                    assertThat(socket.getInputStream().read()).isEqualTo('H');
+                }
+            }
+
+            Eventually.await("the connection is collected", Duration.ofSeconds(25))
+                    .until(() -> {
+                        System.gc();
+                        return heldByChannel.join().get() == null;
+                    });
         }
     }
 }
