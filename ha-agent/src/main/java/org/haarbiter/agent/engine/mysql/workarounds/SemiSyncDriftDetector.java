@@ -21,7 +21,8 @@ public final class SemiSyncDriftDetector {
      * @param disableCount how often it was turned off since the server started; negative if unknown
      */
     public synchronized boolean wasDisabledExternally(long disableCount) {
-        if (baseline == UNKNOWN) {
+        // A flush of the status zeroes the count.
+        if (baseline == UNKNOWN || (disableCount >= 0 && disableCount < baseline)) {
             baseline = disableCount;
         }
         return disableCount > baseline;
