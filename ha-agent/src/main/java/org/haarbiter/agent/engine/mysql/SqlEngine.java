@@ -358,6 +358,7 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
                     "enabling writes: the server is being restarted, or its accounts are being changed");
         }
         try {
+            serverProbe.requireSupportedVersion("enabling writes");
             rebuilds.requireCompleteData("enabling writes");
             recordOriginals();
             local.monitor().writability().beginEnablingWrites();
@@ -429,11 +430,12 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
         // First, because it resolves commits that wait for an ack, which also keep the external channel from stopping.
         Observation sealed = sealGroupChannel(timeout);
         // A position that was read while the channel existed is not final.
-        return removeExternalChannel(deadline) ? null : sealed;
+        return removeExternalChannel(deadline) || !serverProbe.isVersionSupported() ? null : sealed;
     }
 
     @Override
     public final void follow(FollowRequest request, Duration timeout) throws EngineException {
+        serverProbe.requireSupportedVersion("replicating from " + request.source());
         observer.onAcksRequested(request.sendsAcks());
         recordOriginals();
         long deadline = System.nanoTime() + timeout.toNanos();

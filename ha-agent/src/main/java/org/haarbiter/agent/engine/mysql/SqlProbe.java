@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.net.ConnectException;
 import java.nio.file.NoSuchFileException;
 import java.util.Objects;
+import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.mysql.client.LocalServer;
 import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
@@ -54,7 +55,7 @@ final class SqlProbe implements ServerProbe<ServerProcess> {
     private @Nullable Long closedNanos;
 
     /** Why the server's version is not supported; null if it is, or before the first login. */
-    private @Nullable String versionRejection;
+    private volatile @Nullable String versionRejection;
 
     /** True if the process started while this agent was watching, and has not accepted a connection of the probe yet. */
     private boolean starting;
@@ -87,9 +88,17 @@ final class SqlProbe implements ServerProbe<ServerProcess> {
         return local;
     }
 
-    /** False if the server's version cannot be checked or managed. Probe thread only. */
+    /** False if the server's version cannot be checked or managed. Any thread. */
     boolean isVersionSupported() {
         return versionRejection == null;
+    }
+
+    /** Such a server reports no position, so it must neither acknowledge commits nor accept writes. Any thread. */
+    void requireSupportedVersion(String operation) throws EngineException {
+        String rejection = versionRejection;
+        if (rejection != null) {
+            throw new EngineException(operation + ": " + rejection);
+        }
     }
 
     /** How long nothing has listened on the socket; 0 if a server does. Probe thread only. */

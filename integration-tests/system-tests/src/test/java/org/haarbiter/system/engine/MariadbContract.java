@@ -669,6 +669,13 @@ abstract class MariadbContract extends SqlContract {
         assertThat(observation.checks().blockers())
                 .containsExactly(Problem.critical(ProblemCode.SERVER_MODE_UNSUPPORTED, sentence, ""));
         assertThat(observation.problems()).isEmpty();
+        // It reports no position, so its acks would count for nothing.
+        Engine engine = nodes.get(0).engine;
+        assertThatThrownBy(
+                        () -> engine.follow(new FollowRequest(new HostPort("127.0.0.1", 1), true), EngineNode.TIMEOUT))
+                .hasMessageContaining(sentence);
+        assertThatThrownBy(() -> engine.promote(new PromoteRequest(1, "", 0), () -> true, EngineNode.TIMEOUT))
+                .hasMessageContaining(sentence);
     }
 
     @Override
