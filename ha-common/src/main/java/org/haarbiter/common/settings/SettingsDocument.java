@@ -13,7 +13,10 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.snakeyaml.engine.v2.api.LoadSettings;
 import org.snakeyaml.engine.v2.api.lowlevel.Compose;
+import org.snakeyaml.engine.v2.api.lowlevel.Parse;
 import org.snakeyaml.engine.v2.common.ScalarStyle;
+import org.snakeyaml.engine.v2.events.AliasEvent;
+import org.snakeyaml.engine.v2.events.Event;
 import org.snakeyaml.engine.v2.exceptions.YamlEngineException;
 import org.snakeyaml.engine.v2.nodes.MappingNode;
 import org.snakeyaml.engine.v2.nodes.Node;
@@ -219,12 +222,14 @@ public record SettingsDocument(SortedMap<String, String> values) {
             return null;
         }
         try {
-            // Nested aliases would expand a short value beyond the heap.
-            Node node = new Compose(LoadSettings.builder()
-                            .setMaxAliasesForCollections(0)
-                            .build())
-                    .composeString(value)
-                    .orElse(null);
+            LoadSettings settings = LoadSettings.builder().build();
+            for (Event event : new Parse(settings).parseString(value)) {
+                // Aliases would expand a short value beyond the heap.
+                if (event instanceof AliasEvent) {
+                    return null;
+                }
+            }
+            Node node = new Compose(settings).composeString(value).orElse(null);
             // {group} is a template, not a key without a value.
             return node instanceof MappingNode && !value.contains(":") ? null : node;
         } catch (YamlEngineException e) {

@@ -78,8 +78,8 @@ class SettingsDocumentTest {
     }
 
     @Test
-    void valueWithNestedAliasesIsNotExpanded() {
-        String value = "[&a [x, x], &b [*a, *a], [*b, *b]]";
+    void valueWithAliasesIsNotExpanded() {
+        String value = "[&a x, *a, *a]";
         assertThat(SettingsDocument.EMPTY.with("key", value).values()).containsEntry("key", value);
     }
 

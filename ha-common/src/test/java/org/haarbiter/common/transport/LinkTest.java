@@ -316,7 +316,7 @@ class LinkTest {
                 Socket socket = new Socket(endpoint.host(), endpoint.port())) {
             socket.getOutputStream()
                     .write(delimited(withVersion(MessageEncoder.frame(heartbeat(1, "")), FormatVersion.CURRENT + 1)));
-            await("its heartbeat is received from " + server, () -> !master.heartbeats.isEmpty());
+            await("its heartbeat is received", () -> server.connections() == 1 && !master.heartbeats.isEmpty());
         }
     }
 
