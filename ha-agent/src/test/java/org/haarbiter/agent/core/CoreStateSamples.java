@@ -1,7 +1,6 @@
 package org.haarbiter.agent.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.haarbiter.agent.formats.StateSample.INSTANCE;
 
 import java.util.List;
 import java.util.Map;
@@ -32,14 +31,14 @@ public final class CoreStateSamples {
                 directory -> {
                     ExternalStopTracker tracker = new ExternalStopTracker();
                     tracker.onFollowStarted(threads, true);
-                    tracker.update(INSTANCE, 17);
+                    tracker.update(StateSample.INSTANCE, 17);
                     new StateFile(directory, name).write(Map.of("marker", tracker.marker()));
                 },
                 directory -> {
                     ExternalStopTracker tracker = new ExternalStopTracker();
                     tracker.inherit(Objects.requireNonNull(new StateFile(directory, name).read())
                             .text("marker"));
-                    tracker.update(INSTANCE, 17);
+                    tracker.update(StateSample.INSTANCE, 17);
                     assertThat(tracker.settled()).isEqualTo(threads);
                 });
     }

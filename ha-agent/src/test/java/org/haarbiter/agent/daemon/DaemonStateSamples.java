@@ -2,7 +2,6 @@ package org.haarbiter.agent.daemon;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.haarbiter.agent.formats.StateSample.INSTANCE;
 
 import java.io.IOException;
 import java.net.InetAddress;
@@ -129,7 +128,7 @@ public final class DaemonStateSamples {
                             file.load();
                             assertThat(file.kills()).containsExactly(new ServerKill(MILLIS, "the lease has expired"));
                         }),
-                marker("data-complete", MarkerFile::completeness, INSTANCE),
+                marker("data-complete", MarkerFile::completeness, StateSample.INSTANCE),
                 marker("data-complete@lost", MarkerFile::completeness, AgentCore.LOST),
                 marker("replication-started", MarkerFile::replication, ReplicationThreads.NONE.name()),
                 new StateSample(
@@ -145,18 +144,18 @@ public final class DaemonStateSamples {
                             AddressCache.put(OWN_HOST, List.of());
                             OwnAddressFile.load(settings(directory));
                             assertThat(AddressCache.lastKnown(OWN_HOST))
-                                    .containsExactly(InetAddress.getByName("127.0.0.1"));
+                                    .containsExactly(InetAddress.getAllByName("127.0.0.1"));
                         }),
                 restart(Purpose.ADOPTION, true),
                 restart(Purpose.RELEASE, false),
                 new StateSample(
                         ".ha-arbiter-adopted.shop.db1",
                         Growth.NONE,
-                        directory -> adoption(directory).update(INSTANCE, true, instance -> {}),
+                        directory -> adoption(directory).update(StateSample.INSTANCE, true, instance -> {}),
                         directory -> {
                             List<String> found = new ArrayList<>();
-                            adoption(directory).update(INSTANCE, false, found::add);
-                            assertThat(found).containsExactly(INSTANCE);
+                            adoption(directory).update(StateSample.INSTANCE, false, found::add);
+                            assertThat(found).containsExactly(StateSample.INSTANCE);
                         }));
     }
 

@@ -153,9 +153,9 @@ class AgentStateFormatTest {
     @Test
     void everyFileHasSample() throws IOException {
         Set<String> names = new TreeSet<>();
-        try (Stream<Path> sources = Stream.concat(
-                Files.walk(Path.of("src/main/java")),
-                Stream.of(Path.of("../ha-common/src/main/java/org/haarbiter/common/tls/TlsDirectory.java")))) {
+        try (Stream<Path> own = Files.walk(Path.of("src/main/java"))) {
+            Stream<Path> sources = Stream.concat(
+                    own, Stream.of(Path.of("../ha-common/src/main/java/org/haarbiter/common/tls/TlsDirectory.java")));
             for (Path source : sources.filter(Files::isRegularFile).toList()) {
                 String text = Files.readString(source);
                 if (text.contains("resolve") || text.contains("StateFile")) {

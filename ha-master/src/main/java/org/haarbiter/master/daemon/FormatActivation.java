@@ -67,11 +67,11 @@ record FormatActivation(int build, int active, SortedMap<String, Integer> master
 
     private String obstacles() {
         List<String> obstacles = new ArrayList<>();
-        masters.forEach((name, version) -> {
-            if (version == FormatVersion.NONE) {
+        masters.forEach((name, peerBuild) -> {
+            if (peerBuild == FormatVersion.NONE) {
                 obstacles.add("master " + name + " is unreachable");
-            } else if (!FormatVersion.supports(version, build)) {
-                obstacles.add("master " + name + " has format version " + version);
+            } else if (!FormatVersion.supports(/* build= */ peerBuild, /* version= */ build)) {
+                obstacles.add("master " + name + " has format version " + peerBuild);
             }
         });
         if (!olderAgents.isEmpty()) {

@@ -1,7 +1,6 @@
 package org.haarbiter.agent.engine.redis;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.haarbiter.agent.formats.StateSample.INSTANCE;
 
 import java.io.IOException;
 import java.net.InetAddress;
@@ -34,7 +33,7 @@ public final class RedisStateSamples {
                         RedisStateSamples::restartServer,
                         directory -> assertThat(new PersistenceLossEstimator(directory, () -> null))
                                 .extracting("state.instance", "state.lostMillis", "state.fsyncPolicy", "state.caughtUp")
-                                .containsExactly(INSTANCE, 2_000L, "everysec", false)),
+                                .containsExactly(StateSample.INSTANCE, 2_000L, "everysec", false)),
                 new StateSample(
                         "aof-progress",
                         Growth.KEYS,
@@ -48,7 +47,7 @@ public final class RedisStateSamples {
                                         "progress.generation",
                                         "progress.prior")
                                 .containsExactly(
-                                        INSTANCE,
+                                        StateSample.INSTANCE,
                                         "a1:9000",
                                         5_100L,
                                         0L,
@@ -81,7 +80,7 @@ public final class RedisStateSamples {
         estimator.update("earlier", primary, config, 0);
         estimator.update("earlier", primary, config, TimeUnit.MINUTES.toNanos(1));
         estimator.update(
-                INSTANCE,
+                StateSample.INSTANCE,
                 ServerInfo.parse("role:slave\nmaster_replid:b1\n" + data + "5100\n"),
                 config,
                 TimeUnit.MINUTES.toNanos(2));

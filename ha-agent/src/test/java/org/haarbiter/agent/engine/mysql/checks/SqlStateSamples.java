@@ -2,7 +2,6 @@ package org.haarbiter.agent.engine.mysql.checks;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.haarbiter.agent.formats.StateSample.INSTANCE;
 
 import java.io.IOException;
 import java.nio.file.Path;
@@ -63,7 +62,7 @@ public final class SqlStateSamples {
                         directory -> {
                             ServerIdReplacer replacer = new ServerIdReplacer(directory, "ha_agent");
                             replacer.onWriter("crashed", "11");
-                            replacer.onWriter(INSTANCE, replacer.writerId("restarted", "11", false));
+                            replacer.onWriter(StateSample.INSTANCE, replacer.writerId("restarted", "11", false));
                             replacer.store();
                         },
                         directory -> assertThat(new ServerIdReplacer(directory, "ha_agent"))
@@ -74,16 +73,17 @@ public final class SqlStateSamples {
                                         "writer.instance",
                                         "writer.id",
                                         "changingInstance")
-                                .containsExactly("11", "1141620974", "", INSTANCE, "1141620974", "")),
+                                .containsExactly("11", "1141620974", "", StateSample.INSTANCE, "1141620974", "")),
                 new StateSample(
                         "read-only-sessions",
                         Growth.KEYS,
                         // It writes the file before its first statement, which fails without a server.
-                        directory -> assertThatThrownBy(() -> guard(directory).block(INSTANCE, System.nanoTime()))
+                        directory -> assertThatThrownBy(
+                                        () -> guard(directory).block(StateSample.INSTANCE, System.nanoTime()))
                                 .isInstanceOf(EngineException.class),
                         directory -> assertThat(guard(directory))
                                 .extracting("block.instance", "block.endId")
-                                .containsExactly(INSTANCE, Long.MAX_VALUE)));
+                                .containsExactly(StateSample.INSTANCE, Long.MAX_VALUE)));
     }
 
     private static PrivilegedWriteGuard guard(Path directory) throws IOException {
