@@ -297,14 +297,14 @@ groups:
           description: "Some clients are sent to other endpoints than usual, or the remaining endpoints are overloaded. Run 'hactl endpoint show {{ $labels.group }}' for the traffic shares."
           runbook_url: '{{ range query "arbiter:problem_codes:info" }}{{ .Labels.url }}{{ end }}#endpoint_capacity_exceeded'
       - alert: ArbiterCertificateExpiring
-        expr: ha_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        expr: ha_certificate_expiry_timestamp_seconds - time() < 14 * 86400 unless ha_certificate_expiry_timestamp_seconds - time() > ha_certificate_lifetime_seconds / 4
         labels: {severity: warning}
         annotations:
           summary: "A certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
           description: "Expiry closes open connections. If the certificates of the masters and agents expire together, all writes stop. Renew them; no restart is needed."
           runbook_url: '{{ range query "arbiter:runbook:info" }}{{ .Labels.url }}{{ end }}#rejected-or-expiring-certificate'
       - alert: ArbiterCertificateAboutToExpire
-        expr: ha_certificate_expiry_timestamp_seconds - time() < 86400
+        expr: ha_certificate_expiry_timestamp_seconds - time() < 86400 unless ha_certificate_expiry_timestamp_seconds - time() > ha_certificate_lifetime_seconds / 8
         labels: {severity: critical}
         annotations:
           summary: "A certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"

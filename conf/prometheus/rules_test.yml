@@ -923,6 +923,7 @@ tests:
     input_series:
       - *master
       - {series: 'ha_certificate_expiry_timestamp_seconds{instance="m1"}', values: '3840x30'}
+      - {series: 'ha_certificate_lifetime_seconds{instance="m1"}', values: '86400x30'}
     alert_rule_test:
       - eval_time: 4m
         alertname: ArbiterCertificateAboutToExpire
@@ -937,6 +938,18 @@ tests:
     input_series:
       - {series: 'ha_certificate_expiry_timestamp_seconds{instance="m1"}', values: '864240x30'}
     alert_rule_test:
+      - eval_time: 4m
+        alertname: ArbiterCertificateAboutToExpire
+        exp_alerts: []
+  - name: a short-lived certificate that is renewed in time raises no alert
+    interval: 10s
+    input_series:
+      - {series: 'ha_certificate_expiry_timestamp_seconds{instance="m1"}', values: '29040x30'}
+      - {series: 'ha_certificate_lifetime_seconds{instance="m1"}', values: '86400x30'}
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: ArbiterCertificateExpiring
+        exp_alerts: []
       - eval_time: 4m
         alertname: ArbiterCertificateAboutToExpire
         exp_alerts: []

@@ -21,6 +21,10 @@ public final class CertificateMetrics extends Collector {
                         "the earliest expiry among the certificates in use, including the CA's, in seconds since 1970",
                         tls.expiresAt().getEpochSecond()),
                 new GaugeMetricFamily(
+                        "ha_certificate_lifetime_seconds",
+                        "the total lifetime of the certificate that expires first",
+                        (double) tls.validities().get(0).lifetime().toSeconds()),
+                new GaugeMetricFamily(
                         "ha_certificate_files_unusable",
                         "1 while the current TLS files are unusable and the previously loaded ones stay in use, otherwise 0",
                         tls.problem().isEmpty() ? 0 : 1));

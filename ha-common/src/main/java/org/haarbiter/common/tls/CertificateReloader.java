@@ -69,20 +69,28 @@ public final class CertificateReloader implements AutoCloseable {
         return problems;
     }
 
-    /** A warning from 30 days before a certificate in use expires, a critical problem from 14 days before; otherwise null. */
+    /**
+     * A warning from 30 days before a certificate in use expires, a critical problem from 14 days before; otherwise null. A short-lived
+     * certificate must also be in the last quarter or eighth of its lifetime, because cert-manager and step-ca renew in the last third.
+     */
     public @Nullable Problem expiry() {
-        Instant expires = tls.expiresAt();
         Instant now = clock.instant();
-        if (now.isBefore(expires.minus(WARNING_PERIOD))) {
+        List<TlsContext.Validity> ending = tls.validities().stream()
+                .filter(validity -> validity.endsWithin(now, WARNING_PERIOD, 4))
+                .toList();
+        if (ending.isEmpty()) {
             return null;
         }
+        Instant expires = ending.get(0).end();
         Problem problem = Problem.warning(
                 ProblemCode.TLS_CERTIFICATE_EXPIRING,
                 "A certificate in the TLS files " + (now.isBefore(expires) ? "expires" : "expired") + " at " + expires
                         + ". Expiry closes open connections. Certificates that were issued together expire together, and then"
                         + " every primary loses its lease and all writes stop.",
                 "Renew the certificates of all masters and agents. They are reloaded without a restart.");
-        return now.isBefore(expires.minus(CRITICAL_PERIOD)) ? problem : problem.withSeverity(Severity.CRITICAL);
+        return ending.stream().anyMatch(validity -> validity.endsWithin(now, CRITICAL_PERIOD, 8))
+                ? problem.withSeverity(Severity.CRITICAL)
+                : problem;
     }
 
     private void poll() {

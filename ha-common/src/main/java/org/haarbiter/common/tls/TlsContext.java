@@ -30,6 +30,7 @@ import java.security.cert.TrustAnchor;
 import java.security.cert.X509Certificate;
 import java.security.spec.InvalidKeySpecException;
 import java.security.spec.PKCS8EncodedKeySpec;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Base64;
@@ -113,7 +114,7 @@ public final class TlsContext {
             CertificateNames ownNames,
             SslContext server,
             SslContext client,
-            Instant expiresAt,
+            List<Validity> validities,
             Set<TrustAnchor> trustAnchors) {}
 
     /** An open connection and the certificate chain that its peer presented. */
@@ -401,13 +402,15 @@ public final class TlsContext {
                     .trustManager(caCertificates)
                     .endpointIdentificationAlgorithm(settings.verifyHost() ? "HTTPS" : null)
                     .build();
-            Instant expiresAt = Stream.concat(chain.stream(), caCertificates.stream())
-                    .map(certificate -> certificate.getNotAfter().toInstant())
-                    .min(Comparator.naturalOrder())
-                    .orElseThrow();
+            List<Validity> validities = Stream.concat(chain.stream(), caCertificates.stream())
+                    .map(certificate -> new Validity(
+                            certificate.getNotBefore().toInstant(),
+                            certificate.getNotAfter().toInstant()))
+                    .sorted(Comparator.comparing(Validity::end))
+                    .toList();
             Set<TrustAnchor> anchors =
                     caCertificates.stream().map(ca -> new TrustAnchor(ca, null)).collect(Collectors.toSet());
-            return new LoadedFiles(content, CertificateNames.of(chain.get(0)), server, client, expiresAt, anchors);
+            return new LoadedFiles(content, CertificateNames.of(chain.get(0)), server, client, validities, anchors);
         } catch (SSLException e) {
             throw new SettingsException("tls: " + settings.certificate() + " cannot be used: " + ErrorText.of(e), e);
         }
@@ -474,7 +477,25 @@ public final class TlsContext {
 
     /** The earliest expiry among the certificates in the files, after which connections are rejected. */
     public Instant expiresAt() {
-        return loaded.expiresAt();
+        return validities().get(0).end();
+    }
+
+    /** The validity of each certificate in the files, by expiry; never empty. */
+    List<Validity> validities() {
+        return loaded.validities();
+    }
+
+    /** The period in which a certificate is valid. */
+    record Validity(Instant start, Instant end) {
+        Duration lifetime() {
+            return Duration.between(start, end);
+        }
+
+        /** Whether at most this time is left, and at most this fraction of the lifetime. */
+        boolean endsWithin(Instant now, Duration period, int lifetimeDivisor) {
+            return !now.isBefore(end.minus(period))
+                    && !now.isBefore(end.minus(lifetime().dividedBy(lifetimeDivisor)));
+        }
     }
 
     /** The server context for other protocols than the link, such as Raft. Request it for each connection. */

@@ -164,7 +164,8 @@ class TlsContextTest {
         TlsContext newAgent =
                 TlsContext.load(second.issue("agent", "EC", "ip:" + HOST + ",uri:ha-arbiter://eu/agent/g/m"));
         try (LinkServer server = server(renewed);
-                CertificateReloader reloader = new CertificateReloader(renewed, 20, Clock.systemUTC());
+                CertificateReloader reloader =
+                        new CertificateReloader(renewed, 20, Clock.offset(Clock.systemUTC(), Duration.ofHours(40)));
                 LinkClient existing = client(server, oldAgent)) {
             await("the client connects", existing::connected);
             assertThat(reloader.problems()).extracting(Problem::code).contains(ProblemCode.TLS_CERTIFICATE_EXPIRING);
@@ -333,7 +334,7 @@ class TlsContextTest {
     @Test
     void expiryIsCriticalTwoWeeksAheadEvenWithUnusableFiles() throws Exception {
         TlsSettings files = new TestCa(directory, "expiring")
-                .issue("master", "EC", "ip:" + HOST + ",uri:ha-arbiter://eu/master/m1");
+                .issue("master", "EC", "ip:" + HOST + ",uri:ha-arbiter://eu/master/m1", Duration.ofDays(200));
         TlsContext tls = TlsContext.load(files);
         assertThat(expirySeverities(tls, 31)).isEmpty();
         assertThat(expirySeverities(tls, 30)).containsExactly(Severity.WARNING);
@@ -344,6 +345,15 @@ class TlsContextTest {
         tls.reload();
 
         assertThat(tls.problem()).isNotEmpty();
+        assertThat(expirySeverities(tls, 1)).containsExactly(Severity.CRITICAL);
+    }
+
+    @Test
+    void shortLivedCertificateIsReportedOnlyOnceItsRenewalIsOverdue() throws Exception {
+        TlsContext tls = TlsContext.load(
+                new TestCa(directory, "brief").issue("master", "EC", "ip:" + HOST, Duration.ofDays(12)));
+        assertThat(expirySeverities(tls, 4)).isEmpty();
+        assertThat(expirySeverities(tls, 2)).containsExactly(Severity.WARNING);
         assertThat(expirySeverities(tls, 1)).containsExactly(Severity.CRITICAL);
     }
 
@@ -372,10 +382,9 @@ class TlsContextTest {
                         "the revoked agent is disconnected",
                         () -> agent.events.stream().anyMatch(event -> event.startsWith("disc")));
                 assertThat(Instant.now()).isBetween(expiresAt.minusSeconds(1), expiresAt.plusSeconds(5));
-                assertThat(reloader.problems())
-                        .as("the local certificate expires in two days")
-                        .extracting(Problem::code)
-                        .contains(ProblemCode.TLS_CERTIFICATE_EXPIRING);
+                assertThat(reloader.expiry())
+                        .as("the local certificate is short-lived, but new")
+                        .isNull();
             }
         }
     }
