@@ -1,7 +1,7 @@
 package org.haarbiter.master.audit;
 
 import java.io.IOException;
-import java.io.RandomAccessFile;
+import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
@@ -16,7 +16,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.text.ErrorText;
@@ -66,10 +65,25 @@ public final class AuditFile implements AutoCloseable {
         this.file = file;
         this.maxBytes = maxBytes;
         this.codec = codec;
-        long last = lastIndexIn(file, codec);
-        Path rotated = file.resolveSibling(file.getFileName() + ".1");
-        this.lastIndex = last == 0 && Files.exists(rotated) ? lastIndexIn(rotated, codec) : last;
-        Stream.of(file, rotated).filter(Files::exists).forEach(OwnerOnlyFile::removeWorldAccess);
+        if (!Files.exists(file)) {
+            Files.createDirectories(file.toAbsolutePath().getParent());
+            Files.createFile(file, FILE_PERMISSIONS);
+        }
+        // A rotation leaves the current file empty.
+        List<AuditSegment> segments = AuditSegment.list(file);
+        segments.forEach(segment -> OwnerOnlyFile.removeWorldAccess(segment.path()));
+        long last = lastIndexIn(segments.get(segments.size() - 1), codec);
+        for (int i = segments.size() - 2; i >= 0 && last == 0; i--) {
+            try {
+                last = lastIndexIn(segments.get(i), codec);
+            } catch (IOException e) {
+                LOG.warn(
+                        "cannot read {}, so events may be written again: {}",
+                        segments.get(i).path(),
+                        ErrorText.of(e));
+            }
+        }
+        this.lastIndex = last;
         this.thread = DaemonThreads.create("audit-file", this::run);
         thread.start();
     }
@@ -180,7 +194,7 @@ public final class AuditFile implements AutoCloseable {
             Path oldest = segments.removeFirst().path();
             bytes -= Files.size(oldest);
             Files.delete(oldest);
-            LOG.info("deleted {}, because the audit log has reached audit-max-megabytes", oldest);
+            LOG.warn("deleted {}, because the audit log has reached audit-max-megabytes", oldest);
         }
         Set<Integer> numbers = segments.stream().map(AuditSegment::number).collect(Collectors.toSet());
         int free = 1;
@@ -195,17 +209,20 @@ public final class AuditFile implements AutoCloseable {
         Files.createFile(file, FILE_PERMISSIONS);
     }
 
-    private static long lastIndexIn(Path file, StateCodec codec) throws IOException {
-        if (!Files.exists(file)) {
-            Files.createDirectories(file.toAbsolutePath().getParent());
-            Files.createFile(file, FILE_PERMISSIONS);
-            return 0;
-        }
-        try (RandomAccessFile in = new RandomAccessFile(file.toFile(), "r")) {
-            long from = Math.max(0, in.length() - TAIL_BYTES);
-            in.seek(from);
-            byte[] tail = new byte[(int) (in.length() - from)];
-            in.readFully(tail);
+    private static long lastIndexIn(AuditSegment segment, StateCodec codec) throws IOException {
+        Path file = segment.path();
+        try (InputStream in = segment.open()) {
+            if (!segment.gzipped()) {
+                in.skipNBytes(Math.max(0, Files.size(file) - TAIL_BYTES));
+            }
+            byte[] tail = new byte[0];
+            for (byte[] chunk = in.readNBytes(TAIL_BYTES); chunk.length > 0; chunk = in.readNBytes(TAIL_BYTES)) {
+                int kept = Math.min(tail.length, TAIL_BYTES - chunk.length);
+                tail = ByteBuffer.allocate(kept + chunk.length)
+                        .put(tail, tail.length - kept, kept)
+                        .put(chunk)
+                        .array();
+            }
             String[] lines = new String(tail, StandardCharsets.UTF_8).split("\n", -1);
             for (int i = lines.length - 1; i >= 0; i--) {
                 if (!lines[i].isBlank()) {

@@ -2,20 +2,20 @@ package org.haarbiter.master.audit;
 
 import java.io.BufferedReader;
 import java.io.IOException;
-import java.io.InputStream;
 import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.nio.file.attribute.BasicFileAttributes;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.Function;
 import java.util.stream.Stream;
-import java.util.zip.GZIPInputStream;
 import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.master.codec.StateCodec;
 import org.haarbiter.master.core.state.AuditEvent;
@@ -72,6 +72,15 @@ public final class AuditHistory {
     public synchronized Range readSince(
             long sinceMillis, ClusterState state, Function<AuditEvent, @Nullable AuditEvent> filter, int maxEvents)
             throws IOException {
+        Object current = currentFileKey();
+        Range range = readFiles(sinceMillis, state, filter, maxEvents);
+        // A rotation renames every file, so the read may have missed one.
+        return Objects.equals(current, currentFileKey()) ? range : readFiles(sinceMillis, state, filter, maxEvents);
+    }
+
+    private Range readFiles(
+            long sinceMillis, ClusterState state, Function<AuditEvent, @Nullable AuditEvent> filter, int maxEvents)
+            throws IOException {
         List<AuditEvent> recent = state.recentEvents();
         long oldestMillis = recent.isEmpty() ? Long.MAX_VALUE : recent.get(0).timestampMillis();
         ArrayDeque<AuditEvent> older = new ArrayDeque<>();
@@ -84,7 +93,8 @@ public final class AuditHistory {
                 if (!Files.exists(segment) || Files.getLastModifiedTime(segment).toMillis() < sinceMillis) {
                     continue;
                 }
-                try (BufferedReader lines = open(segment)) {
+                try (BufferedReader lines =
+                        new BufferedReader(new InputStreamReader(listed.open(), StandardCharsets.UTF_8))) {
                     for (String line = lines.readLine(); line != null; line = lines.readLine()) {
                         AuditEvent event = parseLine(segment, line);
                         if (event == null || event.index() >= firstRecentIndex) {
@@ -171,10 +181,12 @@ public final class AuditHistory {
         }
     }
 
-    private static BufferedReader open(Path segment) throws IOException {
-        InputStream in = Files.newInputStream(segment);
-        boolean gzipped = segment.toString().endsWith(".gz");
-        return new BufferedReader(
-                new InputStreamReader(gzipped ? new GZIPInputStream(in) : in, StandardCharsets.UTF_8));
+    /** Identifies the current file, which each rotation replaces; null during one. */
+    private @Nullable Object currentFileKey() throws IOException {
+        try {
+            return Files.readAttributes(file, BasicFileAttributes.class).fileKey();
+        } catch (NoSuchFileException e) {
+            return null;
+        }
     }
 }

@@ -1,6 +1,7 @@
 package org.haarbiter.master.audit;
 
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -9,6 +10,7 @@ import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import java.util.zip.GZIPInputStream;
 
 /**
  * One file of an audit log: the current one, or a rotated one such as {@code FILE.1}. An operator may have compressed it.
@@ -39,6 +41,17 @@ record AuditSegment(Path current, int number, boolean gzipped) {
         return number == 0
                 ? current
                 : current.resolveSibling(current.getFileName() + "." + number + (gzipped ? ".gz" : ""));
+    }
+
+    /** Opens the file's uncompressed content. */
+    InputStream open() throws IOException {
+        InputStream in = Files.newInputStream(path());
+        try {
+            return gzipped ? new GZIPInputStream(in) : in;
+        } catch (IOException e) {
+            in.close();
+            throw e;
+        }
     }
 
     /** This file after a rotation. */

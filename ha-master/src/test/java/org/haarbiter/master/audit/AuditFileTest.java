@@ -3,6 +3,7 @@ package org.haarbiter.master.audit;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
+import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
@@ -10,6 +11,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeMap;
 import java.util.stream.LongStream;
+import java.util.zip.GZIPOutputStream;
 import org.haarbiter.master.codec.StateCodec;
 import org.haarbiter.master.core.state.AuditEvent;
 import org.junit.jupiter.api.Test;
@@ -75,6 +77,18 @@ class AuditFileTest {
             assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(each)))
                     .isEqualTo("rw-r-----");
         }
+    }
+
+    @Test
+    void resumesAfterCompressedFileAndSkipsDamagedOne(@TempDir Path directory) throws IOException {
+        Path file = directory.resolve("audit.jsonl");
+        write(file, 3);
+        try (OutputStream out = new GZIPOutputStream(Files.newOutputStream(directory.resolve("audit.jsonl.2.gz")))) {
+            Files.copy(file, out);
+        }
+        Files.move(file, directory.resolve("audit.jsonl.1.gz"));
+        write(file, 4);
+        assertThat(indexes(file)).containsExactly(4L);
     }
 
     @Test
