@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * The usage of the directory in which an agent saves errant transactions. Its files may be the only copy of their data, so the agent never
  * deletes one. They must not fill the disk either, because a failover waits until the agent has stored its epoch there. So the agent asks
- * for their removal early, and saves no further file once they take half of the space that is available to them.
+ * for their removal early, and exports nothing more once they take half of the space that is available to them.
  *
  * @param bytes the size of all files
  * @param freeBytes the free space on their file system
@@ -51,7 +51,12 @@ public record ErrantDirectory(Path path, int files, long bytes, long freeBytes) 
             throw new IOException("the files that were saved earlier take more space (" + mebibytes()
                     + ") than their disk has left: review them, and move or delete them");
         }
-        Files.createDirectories(
+        create(path);
+    }
+
+    /** Creates the directory, for its owner only, if it is missing, and returns it. */
+    public static Path create(Path path) throws IOException {
+        return Files.createDirectories(
                 path, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
     }
 

@@ -267,8 +267,8 @@ public final class BinlogTruncator implements LogTruncator {
 
     /** Copies the file's header and the tail, which together are a binary log. */
     private Path save(FileChannel log, BinlogTail tail) throws IOException {
-        Path directory = ErrantDirectory.in(stateDirectory);
-        ErrantDirectory.measure(directory).prepareSave();
+        // Even if the directory counts as full: a tail is small, and without it the member would need a rebuild.
+        Path directory = ErrantDirectory.create(ErrantDirectory.in(stateDirectory));
         // A server that was restored from a snapshot reuses GTIDs, so they are not a unique name.
         String identity = tail.gtids() + " " + tail.offset() + " " + Files.readString(primaryFile);
         Path file = directory.resolve(
