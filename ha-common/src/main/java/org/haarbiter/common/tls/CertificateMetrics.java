@@ -2,7 +2,10 @@ package org.haarbiter.common.tls;
 
 import io.prometheus.client.Collector;
 import io.prometheus.client.GaugeMetricFamily;
+import java.util.Collections;
+import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 
 /** Exports the metrics of the certificates in use to Prometheus. Thread-safe. */
 public final class CertificateMetrics extends Collector {
@@ -15,15 +18,24 @@ public final class CertificateMetrics extends Collector {
 
     @Override
     public List<MetricFamilySamples> collect() {
+        GaugeMetricFamily expiry = new GaugeMetricFamily(
+                "ha_certificate_expiry_timestamp_seconds",
+                "the expiry in seconds since 1970, by the label certificate: own, or ca for the first of the CAs'",
+                List.of("certificate"));
+        GaugeMetricFamily lifetime = new GaugeMetricFamily(
+                "ha_certificate_lifetime_seconds",
+                "the total lifetime of those certificates, with the same label",
+                List.of("certificate"));
+        List<TlsContext.Validity> all = tls.validities();
+        TlsContext.Validity ca =
+                Collections.min(all.subList(1, all.size()), Comparator.comparing(TlsContext.Validity::end));
+        Map.of("own", all.get(0), "ca", ca).forEach((label, validity) -> {
+            expiry.addMetric(List.of(label), (double) validity.end().getEpochSecond());
+            lifetime.addMetric(List.of(label), (double) validity.lifetime().toSeconds());
+        });
         return List.of(
-                new GaugeMetricFamily(
-                        "ha_certificate_expiry_timestamp_seconds",
-                        "the earliest expiry among the certificates in use, including the CA's, in seconds since 1970",
-                        tls.expiresAt().getEpochSecond()),
-                new GaugeMetricFamily(
-                        "ha_certificate_lifetime_seconds",
-                        "the total lifetime of the certificate that expires first",
-                        (double) tls.validities().get(0).lifetime().toSeconds()),
+                expiry,
+                lifetime,
                 new GaugeMetricFamily(
                         "ha_certificate_files_unusable",
                         "1 while the current TLS files are unusable and the previously loaded ones stay in use, otherwise 0",

@@ -4,6 +4,7 @@ import java.time.Clock;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
@@ -77,6 +78,7 @@ public final class CertificateReloader implements AutoCloseable {
         Instant now = clock.instant();
         List<TlsContext.Validity> ending = tls.validities().stream()
                 .filter(validity -> validity.endsWithin(now, WARNING_PERIOD, 4))
+                .sorted(Comparator.comparing(TlsContext.Validity::end))
                 .toList();
         if (ending.isEmpty()) {
             return null;

@@ -406,7 +406,6 @@ public final class TlsContext {
                     .map(certificate -> new Validity(
                             certificate.getNotBefore().toInstant(),
                             certificate.getNotAfter().toInstant()))
-                    .sorted(Comparator.comparing(Validity::end))
                     .toList();
             Set<TrustAnchor> anchors =
                     caCertificates.stream().map(ca -> new TrustAnchor(ca, null)).collect(Collectors.toSet());
@@ -477,10 +476,13 @@ public final class TlsContext {
 
     /** The earliest expiry among the certificates in the files, after which connections are rejected. */
     public Instant expiresAt() {
-        return validities().get(0).end();
+        return validities().stream()
+                .map(Validity::end)
+                .min(Comparator.naturalOrder())
+                .orElseThrow();
     }
 
-    /** The validity of each certificate in the files, by expiry; never empty. */
+    /** The validity of each certificate in the files: this process's own, and then at least one CA's. */
     List<Validity> validities() {
         return loaded.validities();
     }

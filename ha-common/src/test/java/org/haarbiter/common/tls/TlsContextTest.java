@@ -352,6 +352,9 @@ class TlsContextTest {
     void shortLivedCertificateIsReportedOnlyOnceItsRenewalIsOverdue() throws Exception {
         TlsContext tls = TlsContext.load(
                 new TestCa(directory, "brief").issue("master", "EC", "ip:" + HOST, Duration.ofDays(12)));
+        assertThat(new CertificateMetrics(tls).collect().get(1).samples)
+                .extracting(sample -> sample.labelValues.get(0) + " " + Math.round(sample.value / 86_400))
+                .containsExactlyInAnyOrder("own 12", "ca 365");
         assertThat(expirySeverities(tls, 4)).isEmpty();
         assertThat(expirySeverities(tls, 2)).containsExactly(Severity.WARNING);
         assertThat(expirySeverities(tls, 1)).containsExactly(Severity.CRITICAL);

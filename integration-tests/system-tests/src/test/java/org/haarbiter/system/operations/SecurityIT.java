@@ -416,7 +416,7 @@ class SecurityIT {
                 outputs.add(response.body());
                 if (path.equals("/metrics")) {
                     assertThat(response.body())
-                            .contains("ha_certificate_expiry_timestamp_seconds 1.")
+                            .contains("ha_certificate_expiry_timestamp_seconds{certificate=\"ca\",} 1.")
                             .contains("ha_certificate_files_unusable 0.0");
                 }
             }
