@@ -225,19 +225,28 @@ public final class MutantRunner {
         return compile(mutant.file(), mutatedSource(mutant));
     }
 
+    /** As {@link #classesOf(String)}, for a replacement in a source file, which is relative to the checkout. */
+    public static Map<String, byte[]> classesOf(String file, String original, String replacement) throws IOException {
+        return compile(file, mutatedSource(file, List.of(original, replacement)));
+    }
+
     /** The source file with the mutant applied. */
     static String mutatedSource(Mutant mutant) throws IOException {
-        String source = Files.readString(ROOT.resolve(mutant.file()));
-        for (int i = 0; i < mutant.edits().size(); i += 2) {
-            String original = mutant.edits().get(i);
+        return mutatedSource(mutant.file(), mutant.edits());
+    }
+
+    private static String mutatedSource(String file, List<String> edits) throws IOException {
+        String source = Files.readString(ROOT.resolve(file));
+        for (int i = 0; i < edits.size(); i += 2) {
+            String original = edits.get(i);
             List<MatchResult> matches =
                     ignoringWhitespace(original).matcher(source).results().toList();
             if (matches.size() != 1) {
-                throw new IllegalStateException(mutant.file() + ": '" + original + "' must occur once, found "
-                        + matches.size() + ". Update the mutant.");
+                throw new IllegalStateException(file + ": '" + original + "' must occur once, found " + matches.size()
+                        + ". Update the mutant.");
             }
             source = source.substring(0, matches.get(0).start())
-                    + mutant.edits().get(i + 1)
+                    + edits.get(i + 1)
                     + source.substring(matches.get(0).end());
         }
         return source;

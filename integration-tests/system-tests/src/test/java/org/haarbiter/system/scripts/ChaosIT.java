@@ -9,6 +9,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import org.haarbiter.sim.MutantRunner;
 import org.haarbiter.system.RootPrivileges;
 import org.haarbiter.testkit.Checkout;
@@ -31,10 +32,7 @@ class ChaosIT {
     private static final String ALL_ACKNOWLEDGE =
             "chaos.sh --engine mariadb --sites north,north,north --automatic-rebuilds";
 
-    /**
-     * The only replica with all acknowledged writes exits before the primary fails. Its last report blocks even the mutant's failover, so it
-     * must restart, which replaces that report, long before the primary does.
-     */
+    /** The only replica with all acknowledged writes exits before the primary fails. */
     private static final String EXITED_REPLICA =
             ALL_ACKNOWLEDGE + " --episode cut-members:replica2@0+7,kill:replica1@1.5+6,power-off:primary@3.5+20";
 
@@ -69,10 +67,15 @@ class ChaosIT {
 
     @Test
     void findsWritesLostWithExitedReplica() throws Exception {
-        assertThat(runWithMutant(
-                        "a dead replica is marked out of sync while no other replica has the writes that it acknowledged",
-                        EXITED_REPLICA))
-                .contains("LOST: ", "FALSE_CLAIM: ");
+        Map<String, byte[]> classes = new TreeMap<>(MutantRunner.classesOf(
+                "a dead replica is marked out of sync while no other replica has the writes that it acknowledged"));
+        // The replica's last report is a second defence, which fails only if a probe happens to see the server
+        // starting.
+        classes.putAll(MutantRunner.classesOf(
+                "ha-master/src/main/java/org/haarbiter/master/core/rules/LosslessProof.java",
+                "outOfSyncAndAhead(snapshot, sealed);",
+                "null;"));
+        assertThat(runWithClasses(classes, EXITED_REPLICA)).contains("LOST: ", "FALSE_CLAIM: ");
     }
 
     @Test
@@ -92,10 +95,13 @@ class ChaosIT {
                 .contains("LOST: ", "FALSE_CLAIM: ", "DUPLICATED: ");
     }
 
-    /** Runs the command in a checkout that links to this one, apart from the scripts and the mutated jar. */
     private String runWithMutant(String mutant, String command) throws Exception {
+        return runWithClasses(MutantRunner.classesOf(mutant), command);
+    }
+
+    /** Runs the command in a checkout that links to this one, apart from the scripts and the mutated jar. */
+    private String runWithClasses(Map<String, byte[]> classes, String command) throws Exception {
         Path root = Checkout.root();
-        Map<String, byte[]> classes = MutantRunner.classesOf(mutant);
         boolean inAgent = classes.keySet().iterator().next().startsWith("org.haarbiter.agent.");
         ServerBinaries.run("cp", "-a", root.resolve("scripts").toString(), mutatedCheckout.toString());
         for (String module : List.of("integration-tests", inAgent ? "ha-master" : "ha-agent")) {
