@@ -139,8 +139,8 @@ class GoToProductionIT {
             });
         }
         // No operator is needed in the end, but nothing can know that while the hosts are off. This also proves that a
-        // page arrives.
-        replay("power failure of all hosts", 1, () -> {
+        // page arrives. A second one adds the group, if its agents are back for 12 s before it accepts writes.
+        replay("power failure of all hosts", 2, () -> {
             fleet.hosts.powerOff(ProductionHosts.ALL.toArray(String[]::new));
             Polling.await("a page", Duration.ofMinutes(2))
                     .until(() -> fleet.pages().size() > countedPages);
@@ -211,21 +211,22 @@ class GoToProductionIT {
         replay(name, 0, action);
     }
 
-    private void replay(String name, int expectedPages, Action action) throws Exception {
+    private void replay(String name, int maxPages, Action action) throws Exception {
         // Real faults are hours apart, so no cooldown would apply.
         fleet.hosts.host("m-1").run("hactl ack orders --reason test");
         System.out.println(Instant.now() + " " + name);
         action.run();
         System.out.println("  longest pause: " + fleet.awaitSettled() + " ms");
-        countPages(name, expectedPages);
+        countPages(name, maxPages);
     }
 
-    private void countPages(String name, int expected) throws IOException {
+    private void countPages(String name, int maxPages) throws IOException {
         List<String> pages = fleet.pages();
         System.out.println("  pages: " + pages.subList(countedPages, pages.size()));
         softly.assertThat(pages.subList(countedPages, pages.size()))
                 .as("pages for: " + name)
-                .hasSize(expected);
+                .hasSizeLessThanOrEqualTo(maxPages)
+                .doesNotHaveDuplicates();
         countedPages = pages.size();
     }
 
