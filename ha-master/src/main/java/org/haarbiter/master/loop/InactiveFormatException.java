@@ -6,6 +6,6 @@ public final class InactiveFormatException extends Exception {
 
     InactiveFormatException(int required, int active) {
         super("this change needs format version " + required + ", but " + active
-                + " is active (finish the upgrade with 'hactl master activate-format " + required + "')");
+                + " is active (finish the upgrade with 'hactl master activate-format " + required + " --reason ...')");
     }
 }
