@@ -54,6 +54,18 @@ public record ErrantDirectory(Path path, int files, long bytes, long freeBytes) 
         create(path);
     }
 
+    /**
+     * Checks that a file of this size leaves room for the agent's state.
+     *
+     * @throws IOException if it would take more than half of the free space
+     */
+    public void requireSpace(long fileBytes) throws IOException {
+        if (fileBytes > freeBytes / 2) {
+            throw new IOException("the transactions to save (" + fileBytes
+                    + " bytes) need more than half of the free space in " + path + " (" + freeBytes + " bytes)");
+        }
+    }
+
     /** Creates the directory, for its owner only, if it is missing, and returns it. */
     public static Path create(Path path) throws IOException {
         return Files.createDirectories(

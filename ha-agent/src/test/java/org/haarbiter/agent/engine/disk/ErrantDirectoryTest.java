@@ -51,4 +51,11 @@ class ErrantDirectoryTest {
         assertThat(Objects.requireNonNull(full.problem()).message()).contains("a rebuild that must save more fails");
         assertThatThrownBy(full::prepareSave).hasMessageContaining("move or delete them");
     }
+
+    @Test
+    void oneFileTakesAtMostHalfOfTheFreeSpace() throws IOException {
+        ErrantDirectory usage = new ErrantDirectory(Path.of("errant"), 0, 0, 1_000);
+        usage.requireSpace(500);
+        assertThatThrownBy(() -> usage.requireSpace(501)).hasMessageContaining("501 bytes");
+    }
 }

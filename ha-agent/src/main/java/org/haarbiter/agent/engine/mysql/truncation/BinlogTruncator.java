@@ -267,20 +267,24 @@ public final class BinlogTruncator implements LogTruncator {
 
     /** Copies the file's header and the tail, which together are a binary log. */
     private Path save(FileChannel log, BinlogTail tail) throws IOException {
-        // Even if the directory counts as full: a tail is small, and without it the member would need a rebuild.
+        // Even if the directory counts as full, because without its tail the member would need a rebuild.
         Path directory = ErrantDirectory.create(ErrantDirectory.in(stateDirectory));
         // A server that was restored from a snapshot reuses GTIDs, so they are not a unique name.
         String identity = tail.gtids() + " " + tail.offset() + " " + Files.readString(primaryFile);
         Path file = directory.resolve(
                 "truncated-" + UUID.nameUUIDFromBytes(identity.getBytes(StandardCharsets.UTF_8)) + ".binlog");
         Path partial = directory.resolve("truncated.part");
+        Files.deleteIfExists(partial);
+        ErrantDirectory.measure(directory).requireSpace(tail.headerBytes() + log.size() - tail.offset());
         try (FileChannel copy = DurableFiles.recreate(
                 partial, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")))) {
             transfer(log, 0, tail.headerBytes(), copy);
             transfer(log, tail.offset(), log.size(), copy);
             copy.force(true);
+            Files.move(partial, file, StandardCopyOption.ATOMIC_MOVE);
+        } finally {
+            Files.deleteIfExists(partial);
         }
-        Files.move(partial, file, StandardCopyOption.ATOMIC_MOVE);
         DurableFiles.syncDirectory(directory);
         return file;
     }

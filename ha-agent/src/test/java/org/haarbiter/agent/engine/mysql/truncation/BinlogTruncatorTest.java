@@ -90,6 +90,21 @@ class BinlogTruncatorTest {
     }
 
     @Test
+    void leavesNoPartialCopyOfTail() throws IOException, EngineException {
+        agent().truncate(PRIMARY);
+        String summary = agent().summary();
+        Path saved = Path.of(summary.substring(summary.indexOf("saved in ") + 9));
+        Files.delete(saved);
+        Files.createDirectories(saved.resolve("obstacle"));
+        Files.write(log(), logUpTo(4));
+
+        assertThatThrownBy(() -> agent().truncate(PRIMARY)).isInstanceOf(EngineException.class);
+
+        assertThat(log()).hasBinaryContent(logUpTo(4));
+        assertThat(saved.resolveSibling("truncated.part")).doesNotExist();
+    }
+
+    @Test
     void keepsLogIfServerWouldKeepItsUuid() throws IOException {
         Files.delete(data.resolve("auto.cnf"));
         Files.createDirectories(data.resolve("auto.cnf/undeletable"));
