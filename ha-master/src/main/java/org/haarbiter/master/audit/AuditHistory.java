@@ -1,6 +1,7 @@
 package org.haarbiter.master.audit;
 
 import java.io.BufferedReader;
+import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
@@ -16,6 +17,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.function.Function;
 import java.util.stream.Stream;
+import java.util.zip.ZipException;
 import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.master.codec.StateCodec;
 import org.haarbiter.master.core.state.AuditEvent;
@@ -115,6 +117,8 @@ public final class AuditHistory {
                     }
                 } catch (NoSuchFileException e) {
                     LOG.debug("{} was rotated before it could be read", segment);
+                } catch (ZipException | EOFException e) {
+                    LOG.warn("skipping the rest of {}, which is damaged: {}", segment, ErrorText.of(e));
                 }
             }
         }

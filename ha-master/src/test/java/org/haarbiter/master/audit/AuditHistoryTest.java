@@ -72,6 +72,7 @@ class AuditHistoryTest {
         }
         Files.writeString(directory.resolve("audit.jsonl.1"), lines(10, 19) + "half a li\n");
         Files.writeString(file, lines(20, 2_030));
+        Files.writeString(directory.resolve("audit.jsonl.3.gz"), "damaged");
         Files.writeString(directory.resolve("audit.jsonl.old"), "not ours");
         ClusterState state = stateWith(31, 2_030);
         AuditHistory history = new AuditHistory(file, codec);
