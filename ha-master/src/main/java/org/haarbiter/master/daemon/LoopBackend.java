@@ -754,6 +754,11 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
                         return CompletableFuture.completedFuture(new CommandResult(true, done + " already", 0, 0));
                     }
                     String rejection = activation.rejection(command.version());
+                    if (rejection == null) {
+                        // A master that joins meanwhile is either rejected, or seen by the second check.
+                        node.log().requireOfJoiners(activation.build());
+                        rejection = node.formatActivation().rejection(command.version());
+                    }
                     return rejection != null
                             ? rejected(rejection)
                             : node.loop()

@@ -39,6 +39,7 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -122,7 +123,9 @@ public final class JraftNode implements ReplicatedLog {
     private volatile List<HostPort> voters;
 
     private volatile long leadingTerm = -1;
-    private volatile int activeFormatVersion = FormatVersion.OLDEST;
+
+    /** The format version that is active, or that this leader has begun to activate. */
+    private final AtomicInteger joinerFormatVersion = new AtomicInteger(FormatVersion.OLDEST);
 
     /**
      * Checks, without writing anything, that a data directory is new or has a supported format version. For any thread.
@@ -502,7 +505,7 @@ public final class JraftNode implements ReplicatedLog {
      *     cannot read that version
      */
     public void onFormatActive(int version, boolean raised) {
-        activeFormatVersion = version;
+        requireOfJoiners(version);
         snapshotOwed.compareAndSet(false, raised);
         try {
             snapshotExecutor.execute(() -> {
@@ -517,6 +520,11 @@ public final class JraftNode implements ReplicatedLog {
         } catch (RejectedExecutionException e) {
             LOG.debug("the node is stopping; its next start records format version {}", version, e);
         }
+    }
+
+    /** From now on, {@link #addMember} rejects a master that does not support this format version. Any thread; does not block. */
+    public void requireOfJoiners(int version) {
+        joinerFormatVersion.accumulateAndGet(version, Math::max);
     }
 
     private void saveSnapshot() {
@@ -588,10 +596,11 @@ public final class JraftNode implements ReplicatedLog {
                 GenerationRequest.newBuilder().setGeneration(localGeneration).build();
         return call(member, request, GenerationResponse.class, Duration.ofMillis(4L * settings.electionTimeoutMillis()))
                 .thenAccept(response -> {
-                    if (!FormatVersion.supports(response.getFormatVersion(), activeFormatVersion)) {
+                    int required = joinerFormatVersion.get();
+                    if (!FormatVersion.supports(response.getFormatVersion(), required)) {
                         throw new IllegalStateException("member " + member + " is not added: it has format version "
-                                + response.getFormatVersion() + ", but " + activeFormatVersion
-                                + " is active. Install the release of the other masters there.");
+                                + response.getFormatVersion() + ", but " + required
+                                + " is required. Install the release of the other masters there.");
                     }
                     if (!response.getLogEmpty() && response.getGeneration() != localGeneration) {
                         throw new IllegalStateException(

@@ -23,6 +23,7 @@ import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.protocol.FormatVersion;
 import org.haarbiter.master.raft.RaftCluster.Member;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -283,6 +284,21 @@ class JraftNodeTest {
             assertThatThrownBy(() -> awaitDone(leader.node().addMember(RaftCluster.freeAddress())))
                     .hasMessageContaining("it is unreachable");
             assertThat(leader.node().members()).hasSize(3);
+        }
+    }
+
+    @Test
+    void rejectsMemberWithoutFormatVersionThatIsBeingActivated() throws Exception {
+        try (RaftCluster cluster = RaftCluster.startNew(1, root, UnaryOperator.identity())) {
+            Member leader = cluster.awaitLeader();
+            Member joining = cluster.newJoiningMember();
+            joining.start();
+            leader.node().requireOfJoiners(FormatVersion.CURRENT + 1);
+            leader.node().onFormatActive(FormatVersion.CURRENT, false);
+
+            assertThatThrownBy(() -> awaitDone(leader.node().addMember(joining.address())))
+                    .hasMessageContaining("it has format version " + FormatVersion.CURRENT);
+            assertThat(leader.node().members()).hasSize(1);
         }
     }
 
