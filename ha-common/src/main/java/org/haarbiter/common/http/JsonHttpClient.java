@@ -15,7 +15,6 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.security.cert.X509Certificate;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.Base64;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -26,6 +25,7 @@ import javax.net.ssl.SSLPeerUnverifiedException;
 import javax.net.ssl.SSLSession;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.text.ErrorText;
+import org.haarbiter.common.tls.CertificateValidity;
 import org.haarbiter.common.tls.TlsContext;
 import org.jspecify.annotations.Nullable;
 
@@ -54,8 +54,8 @@ public final class JsonHttpClient {
     private final int maxBytes;
     private final ObjectMapper mapper;
 
-    /** The certificate expiry of each node that has responded over TLS, by node address. */
-    private final ConcurrentHashMap<String, Instant> certificateExpiries;
+    /** The certificate validity of each node that has responded over TLS, by node address. */
+    private final ConcurrentHashMap<String, CertificateValidity> certificateValidities;
 
     /**
      * Creates a client without connecting.
@@ -78,7 +78,7 @@ public final class JsonHttpClient {
                         + Base64.getEncoder().encodeToString((user + ":" + password).getBytes(StandardCharsets.UTF_8));
         this.maxBytes = MAX_BYTES;
         this.mapper = newMapper(MAX_BYTES);
-        this.certificateExpiries = new ConcurrentHashMap<>();
+        this.certificateValidities = new ConcurrentHashMap<>();
     }
 
     private JsonHttpClient(JsonHttpClient other, int maxBytes) {
@@ -87,7 +87,7 @@ public final class JsonHttpClient {
         this.authorization = other.authorization;
         this.maxBytes = maxBytes;
         this.mapper = newMapper(maxBytes);
-        this.certificateExpiries = other.certificateExpiries;
+        this.certificateValidities = other.certificateValidities;
     }
 
     private static ObjectMapper newMapper(int maxBytes) {
@@ -143,17 +143,16 @@ public final class JsonHttpClient {
     private void recordCertificate(HostPort node, SSLSession session) {
         try {
             if (session.getPeerCertificates()[0] instanceof X509Certificate certificate) {
-                certificateExpiries.put(
-                        node.toString(), certificate.getNotAfter().toInstant());
+                certificateValidities.put(node.toString(), CertificateValidity.of(certificate));
             }
         } catch (SSLPeerUnverifiedException e) {
             throw new IllegalStateException("response from a node with an unverified certificate", e);
         }
     }
 
-    /** The expiry of the certificate that the node presented last; null without TLS or before the first response. */
-    public @Nullable Instant certificateExpiry(HostPort node) {
-        return certificateExpiries.get(node.toString());
+    /** The validity of the certificate that the node presented last; null without TLS or before the first response. */
+    public @Nullable CertificateValidity certificateValidity(HostPort node) {
+        return certificateValidities.get(node.toString());
     }
 
     /** Sends a request and waits for the response until the deadline. */

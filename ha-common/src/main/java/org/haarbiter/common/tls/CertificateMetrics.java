@@ -26,9 +26,9 @@ public final class CertificateMetrics extends Collector {
                 "ha_certificate_lifetime_seconds",
                 "the total lifetime of those certificates, with the same label",
                 List.of("certificate"));
-        List<TlsContext.Validity> all = tls.validities();
-        TlsContext.Validity ca =
-                Collections.min(all.subList(1, all.size()), Comparator.comparing(TlsContext.Validity::end));
+        List<CertificateValidity> all = tls.validities();
+        CertificateValidity ca =
+                Collections.min(all.subList(1, all.size()), Comparator.comparing(CertificateValidity::end));
         Map.of("own", all.get(0), "ca", ca).forEach((label, validity) -> {
             expiry.addMetric(List.of(label), (double) validity.end().getEpochSecond());
             lifetime.addMetric(List.of(label), (double) validity.lifetime().toSeconds());

@@ -76,9 +76,9 @@ public final class CertificateReloader implements AutoCloseable {
      */
     public @Nullable Problem expiry() {
         Instant now = clock.instant();
-        List<TlsContext.Validity> ending = tls.validities().stream()
+        List<CertificateValidity> ending = tls.validities().stream()
                 .filter(validity -> validity.endsWithin(now, WARNING_PERIOD, 4))
-                .sorted(Comparator.comparing(TlsContext.Validity::end))
+                .sorted(Comparator.comparing(CertificateValidity::end))
                 .toList();
         if (ending.isEmpty()) {
             return null;

@@ -30,7 +30,6 @@ import java.security.cert.TrustAnchor;
 import java.security.cert.X509Certificate;
 import java.security.spec.InvalidKeySpecException;
 import java.security.spec.PKCS8EncodedKeySpec;
-import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Base64;
@@ -114,7 +113,7 @@ public final class TlsContext {
             CertificateNames ownNames,
             SslContext server,
             SslContext client,
-            List<Validity> validities,
+            List<CertificateValidity> validities,
             Set<TrustAnchor> trustAnchors) {}
 
     /** An open connection and the certificate chain that its peer presented. */
@@ -402,10 +401,8 @@ public final class TlsContext {
                     .trustManager(caCertificates)
                     .endpointIdentificationAlgorithm(settings.verifyHost() ? "HTTPS" : null)
                     .build();
-            List<Validity> validities = Stream.concat(chain.stream(), caCertificates.stream())
-                    .map(certificate -> new Validity(
-                            certificate.getNotBefore().toInstant(),
-                            certificate.getNotAfter().toInstant()))
+            List<CertificateValidity> validities = Stream.concat(chain.stream(), caCertificates.stream())
+                    .map(CertificateValidity::of)
                     .toList();
             Set<TrustAnchor> anchors =
                     caCertificates.stream().map(ca -> new TrustAnchor(ca, null)).collect(Collectors.toSet());
@@ -477,27 +474,14 @@ public final class TlsContext {
     /** The earliest expiry among the certificates in the files, after which connections are rejected. */
     public Instant expiresAt() {
         return validities().stream()
-                .map(Validity::end)
+                .map(CertificateValidity::end)
                 .min(Comparator.naturalOrder())
                 .orElseThrow();
     }
 
     /** The validity of each certificate in the files: this process's own, and then at least one CA's. */
-    List<Validity> validities() {
+    List<CertificateValidity> validities() {
         return loaded.validities();
-    }
-
-    /** The period in which a certificate is valid. */
-    record Validity(Instant start, Instant end) {
-        Duration lifetime() {
-            return Duration.between(start, end);
-        }
-
-        /** Whether at most this time is left, and at most this fraction of the lifetime. */
-        boolean endsWithin(Instant now, Duration period, int lifetimeDivisor) {
-            return !now.isBefore(end.minus(period))
-                    && !now.isBefore(end.minus(lifetime().dividedBy(lifetimeDivisor)));
-        }
     }
 
     /** The server context for other protocols than the link, such as Raft. Request it for each connection. */

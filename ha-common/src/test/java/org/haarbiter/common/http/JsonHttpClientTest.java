@@ -22,6 +22,7 @@ import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.settings.SettingsException;
 import org.haarbiter.common.tls.CaCertificates;
+import org.haarbiter.common.tls.CertificateValidity;
 import org.haarbiter.common.tls.TestCa;
 import org.haarbiter.common.tls.TlsSettings;
 import org.jspecify.annotations.Nullable;
@@ -51,12 +52,13 @@ class JsonHttpClientTest {
         TlsSettings keys = new TestCa(directory, "trusted-ca").issue("node", "EC", "ip:127.0.0.1");
         HostPort address = startNode(keys);
         JsonHttpClient client = new JsonHttpClient("agent", "secret", keys.ca());
-        assertThat(client.certificateExpiry(address)).isNull();
+        assertThat(client.certificateValidity(address)).isNull();
         assertThat(client.request(address, "GET", "/", "", System.nanoTime() + TIMEOUT_NANOS)
                         .path("authorization")
                         .asText())
                 .startsWith("Basic ");
-        assertThat(client.certificateExpiry(address)).isEqualTo(CaCertificates.leafExpiry(keys.certificate()));
+        assertThat(client.certificateValidity(address))
+                .isEqualTo(CertificateValidity.of(CaCertificates.leaf(keys.certificate())));
     }
 
     @Test

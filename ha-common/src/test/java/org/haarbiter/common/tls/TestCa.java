@@ -60,7 +60,18 @@ public final class TestCa {
 
     /** Issues a certificate with the given validity period. */
     public TlsSettings issue(String alias, String algorithm, String names, Duration validity) throws Exception {
+        return issue(alias, algorithm, names, Duration.ofSeconds(1), validity);
+    }
+
+    /** Issues a certificate that has two of its 90 days left. */
+    public TlsSettings issueExpiring(String alias, String algorithm, String names) throws Exception {
+        return issue(alias, algorithm, names, Duration.ofDays(88), DEFAULT_VALIDITY);
+    }
+
+    private TlsSettings issue(String alias, String algorithm, String names, Duration age, Duration validity)
+            throws Exception {
         CertificateBuilder builder = newBuilder("CN=" + alias)
+                .notBefore(Instant.now().minus(age))
                 .notAfter(Instant.now().plus(validity))
                 .algorithm(
                         switch (algorithm) {

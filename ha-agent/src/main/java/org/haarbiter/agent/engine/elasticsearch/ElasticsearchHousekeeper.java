@@ -256,7 +256,7 @@ final class ElasticsearchHousekeeper implements AutoCloseable {
         checkAllocation(found);
         checkAccount(found);
         Problem expiry = CertificateExpiry.problem(
-                client.certificateExpiry(settings.address()),
+                client.certificateValidity(settings.address()),
                 Instant.now(),
                 "Renew the file of xpack.security.http.ssl.certificate. Nodes reload it automatically.");
         if (expiry != null) {

@@ -287,7 +287,7 @@ final class RedisConfigChecks {
 
     private void checkCertificate(RedisConnection connection) throws RedisException {
         Problem expiry = CertificateExpiry.problem(
-                connection.certificateExpiry(),
+                connection.certificateValidity(),
                 Instant.now(),
                 "Renew tls-cert-file, then run CONFIG SET tls-cert-file FILE.");
         if (expiry != null) {

@@ -2,13 +2,13 @@ package org.haarbiter.agent.engine.redis;
 
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
-import java.time.Instant;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.haarbiter.agent.engine.GracePeriod;
 import org.haarbiter.common.model.text.ErrorText;
+import org.haarbiter.common.tls.CertificateValidity;
 import org.jspecify.annotations.Nullable;
 import redis.clients.jedis.Connection;
 import redis.clients.jedis.exceptions.JedisConnectionException;
@@ -70,11 +70,11 @@ final class RedisConnection implements AutoCloseable {
         return ready;
     }
 
-    /** When the server's certificate expires; null without TLS. */
+    /** When the server's certificate is valid; null without TLS. */
     @Nullable
-    Instant certificateExpiry() throws RedisException {
+    CertificateValidity certificateValidity() throws RedisException {
         try {
-            return socket.certificateExpiry();
+            return socket.certificateValidity();
         } catch (IOException e) {
             throw RedisException.lost(ErrorText.of(e));
         }

@@ -9,11 +9,11 @@ import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.net.SocketTimeoutException;
 import java.security.cert.X509Certificate;
-import java.time.Instant;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLSocket;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.tls.CertificateValidity;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -92,12 +92,12 @@ final class ResumableSocket extends Socket {
         return sslSocket;
     }
 
-    /** When the peer's certificate expires; null without TLS. */
+    /** When the peer's certificate is valid; null without TLS. */
     @Nullable
-    Instant certificateExpiry() throws IOException {
+    CertificateValidity certificateValidity() throws IOException {
         return socket instanceof SSLSocket sslSocket
                         && sslSocket.getSession().getPeerCertificates()[0] instanceof X509Certificate certificate
-                ? certificate.getNotAfter().toInstant()
+                ? CertificateValidity.of(certificate)
                 : null;
     }
 

@@ -500,7 +500,8 @@ class RedisEngineIT extends RedisContract {
         startNodes(1);
         RedisServer server = nodes.get(0).server;
         nodes.remove(0).close();
-        TlsSettings tls = ca.issue("server", "EC", "ip:" + server.address().host());
+        TlsSettings tls =
+                ca.issueExpiring("server", "EC", "ip:" + server.address().host());
         server.addSetting("tls-port " + (server.address().port() + 1));
         server.addSetting("tls-cert-file " + tls.certificate());
         server.addSetting("tls-key-file " + tls.key());
@@ -620,7 +621,6 @@ class RedisEngineIT extends RedisContract {
                 obs -> obs.problems().stream()
                         .anyMatch(problem -> problem.code() == ProblemCode.CONNECTION_NOT_SECURE
                                 && problem.toString().contains("tls-replication yes")));
-        // The test certificates are valid for two days.
         assertThat(tlsNode.probe().problems())
                 .anyMatch(problem -> problem.code() == ProblemCode.SERVER_CERTIFICATE_EXPIRING);
         tlsNode.engine.promote(new PromoteRequest(1, "", 0), () -> true, EngineNode.TIMEOUT);

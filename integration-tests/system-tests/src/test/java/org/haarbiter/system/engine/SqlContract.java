@@ -266,7 +266,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         List<ServerSpec> specs = new ArrayList<>();
         for (int i = 1; i <= 3; i++) {
             // The third server has a valid certificate for another host.
-            TlsSettings tls = ca.issue("server-" + i, "RSA", "ip:" + addressPrefix() + (i < 3 ? i : 9));
+            TlsSettings tls = ca.issueExpiring("server-" + i, "RSA", "ip:" + addressPrefix() + (i < 3 ? i : 9));
             specs.add(ServerSpec.of("secure-" + i, new HostPort(addressPrefix() + i, 24_316), i, workDir)
                     .withSettings(
                             List.of("ssl_ca=" + tls.ca(), "ssl_cert=" + tls.certificate(), "ssl_key=" + tls.key())));
@@ -281,7 +281,6 @@ abstract class SqlContract extends EngineContract<SqlServer> {
                 engine(settings(
                         replica, TestAccount.AGENT.password(), replica.startCommand(), ReplicationTls.NONE, agentTls)));
         unverified.await("the risk is reported", obs -> hasProblem(obs, ProblemCode.SOURCE_NOT_VERIFIED));
-        // The certificate expires in two days.
         assertThat(hasProblem(unverified.probe(), ProblemCode.SERVER_CERTIFICATE_EXPIRING))
                 .isTrue();
         unverified.close();

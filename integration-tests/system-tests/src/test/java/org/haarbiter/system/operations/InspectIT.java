@@ -17,6 +17,8 @@ import java.util.function.Function;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.tls.TestCa;
+import org.haarbiter.common.tls.TlsSettings;
 import org.haarbiter.system.MysqlVersions;
 import org.haarbiter.testkit.Checkout;
 import org.haarbiter.testkit.DatabaseServer;
@@ -326,31 +328,14 @@ class InspectIT {
 
     @Test
     void verifiesServerCertificates() throws Exception {
-        for (String name : List.of("good", "other")) {
-            assertThat(CommandOutput.run(new ProcessBuilder(
-                                            "openssl",
-                                            "req",
-                                            "-x509",
-                                            "-newkey",
-                                            "rsa:2048",
-                                            "-nodes",
-                                            "-days",
-                                            "2",
-                                            "-subj",
-                                            "/CN=" + name,
-                                            "-addext",
-                                            "subjectAltName=IP:127.0.0.1",
-                                            "-keyout",
-                                            name + ".key",
-                                            "-out",
-                                            name + ".crt")
-                                    .directory(directory.toFile()))
-                            .exitCode())
-                    .isZero();
-        }
-        String certificate = directory.resolve("good.crt").toString();
-        String key = directory.resolve("good.key").toString();
-        String other = directory.resolve("other.crt").toString();
+        TlsSettings tls = new TestCa(directory, "good").issueExpiring("server", "RSA", "ip:127.0.0.1");
+        String ca = tls.ca().toString();
+        String certificate = tls.certificate().toString();
+        String key = tls.key().toString();
+        String other = new TestCa(directory, "other")
+                .issue("server", "EC", "ip:127.0.0.1")
+                .ca()
+                .toString();
         SqlServer sql =
                 start(MariadbServer::new, "127.0.0.1:23971", "ssl", "ssl_cert=" + certificate, "ssl_key=" + key);
         sql.executeAsRoot(documented("MariaDB").toArray(String[]::new));
@@ -361,21 +346,13 @@ class InspectIT {
                 "tls-port 23973",
                 "tls-cert-file " + certificate,
                 "tls-key-file " + key,
-                "tls-ca-cert-file " + certificate);
+                "tls-ca-cert-file " + ca);
 
         String sqlUrl = "mariadb://reader@" + sql.address();
-        assertThat(inspect(PASSWORD, sqlUrl, "--server-ca", certificate).out()).contains("SERVER_CERTIFICATE_EXPIRING");
+        assertThat(inspect(PASSWORD, sqlUrl, "--server-ca", ca).out()).contains("SERVER_CERTIFICATE_EXPIRING");
         assertThat(inspect(PASSWORD, sqlUrl, "--server-ca", other).toString()).contains("identity cannot be verified");
         String redisUrl = "rediss://reader@127.0.0.1:23973";
-        assertThat(inspect(
-                                PASSWORD,
-                                redisUrl,
-                                "--server-ca",
-                                certificate,
-                                "--server-cert",
-                                certificate,
-                                "--server-key",
-                                key)
+        assertThat(inspect(PASSWORD, redisUrl, "--server-ca", ca, "--server-cert", certificate, "--server-key", key)
                         .out())
                 .contains("SERVER_CERTIFICATE_EXPIRING");
         assertThat(inspect(PASSWORD, redisUrl, "--server-ca", other).toString()).contains("cannot inspect", "PKIX");

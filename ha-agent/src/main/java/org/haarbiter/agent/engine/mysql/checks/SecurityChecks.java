@@ -25,6 +25,7 @@ import org.haarbiter.common.model.Severity;
 import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.model.text.TextSanitizer;
 import org.haarbiter.common.tls.CaCertificates;
+import org.haarbiter.common.tls.CertificateValidity;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -50,23 +51,28 @@ final class SecurityChecks {
 
     private static @Nullable Problem checkReportedCertificate(
             MysqlConnection session, SqlDialect dialect, long deadlineNanos) throws MysqlException {
-        QueryResult status = session.run("SHOW GLOBAL STATUS LIKE 'Ssl_server_not_after'", deadlineNanos)
+        QueryResult status = session.run("SHOW GLOBAL STATUS LIKE 'Ssl_server_not_%'", deadlineNanos)
                 .get(0);
-        String notAfter = status.isEmpty() ? "" : status.text(0, 1);
+        String notBefore = status.variable("Ssl_server_not_before");
+        String notAfter = status.variable("Ssl_server_not_after");
         try {
-            Instant expiry = notAfter.isEmpty() ? null : Instant.from(TIME_FORMAT.parse(notAfter.replace("  ", " ")));
             return CertificateExpiry.problem(
-                    expiry,
+                    notAfter.isEmpty() ? null : new CertificateValidity(parseTime(notBefore), parseTime(notAfter)),
                     Instant.now(),
                     "Renew ssl_cert, then run: "
                             + (dialect == SqlDialect.MARIADB ? "FLUSH SSL" : "ALTER INSTANCE RELOAD TLS"));
         } catch (DateTimeParseException e) {
             return Problem.warning(
                     ProblemCode.SERVER_QUERY_FAILED,
-                    "The expiry of the server's certificate is unknown: Ssl_server_not_after is '"
-                            + TextSanitizer.sanitize(notAfter) + "', which is not a date.",
+                    "The expiry of the server's certificate is unknown: it is valid from '"
+                            + TextSanitizer.sanitize(notBefore) + "' to '" + TextSanitizer.sanitize(notAfter)
+                            + "', which are not both dates.",
                     "Check the expiry of ssl_cert manually.");
         }
+    }
+
+    private static Instant parseTime(String text) {
+        return Instant.from(TIME_FORMAT.parse(text.replace("  ", " ")));
     }
 
     /**
@@ -82,9 +88,8 @@ final class SecurityChecks {
         }
         try {
             return CertificateExpiry.problem(
-                    CaCertificates.leaf(Path.of(paths.text(0, 0)).resolve(paths.text(0, 1)))
-                            .getNotAfter()
-                            .toInstant(),
+                    CertificateValidity.of(
+                            CaCertificates.leaf(Path.of(paths.text(0, 0)).resolve(paths.text(0, 1)))),
                     Instant.now(),
                     "Renew ssl_cert, then run: FLUSH SSL");
         } catch (IOException | GeneralSecurityException e) {
