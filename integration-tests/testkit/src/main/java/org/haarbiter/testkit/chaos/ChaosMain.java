@@ -137,7 +137,11 @@ public final class ChaosMain implements Callable<Integer> {
     private void reportEndurance(EnduranceRun run) throws IOException {
         run.close();
         List<String> failures = run.failures(consecutiveErrors < MAX_ERRORS);
-        failed += failures.isEmpty() ? 0 : 1;
+        if (failed > 0) {
+            failures.add(failed + " of " + episodes + " episodes have failed");
+        } else if (!failures.isEmpty()) {
+            failed++;
+        }
         String text = run.report(failures);
         System.out.println(text);
         Files.writeString(output.resolve("endurance.txt"), text + "\n");

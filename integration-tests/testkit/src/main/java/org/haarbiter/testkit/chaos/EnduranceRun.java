@@ -140,8 +140,10 @@ final class EnduranceRun implements DaemonSetup, AutoCloseable {
         for (int i = 0; i < COMMANDS_PER_EPISODE; i++) {
             // A rejection, after an election, only shortens the history.
             cluster.api()
-                    .tryCommand(new AdminCommand.AckWarning(
-                            null, ProblemCode.SHARD_ON_ONE_HOST.name(), i % 2 == 1, ACTOR, LONG_REASON));
+                    .submit(
+                            new AdminCommand.AckWarning(
+                                    null, ProblemCode.SHARD_ON_ONE_HOST.name(), i % 2 == 1, ACTOR, LONG_REASON),
+                            UNAIDED_TIMEOUT);
         }
         for (ResourceSamples process : processes.values()) {
             Daemon daemon = process.daemon();
@@ -180,12 +182,12 @@ final class EnduranceRun implements DaemonSetup, AutoCloseable {
                         group -> ArbiterApi.isRecovered(group, cluster.spec().members()));
     }
 
-    /** The run must outlast a failed episode, so an operator replaces each member that does not return by itself. */
+    /** The run must outlast a failed episode, so an operator replaces each member that does not return automatically. */
     private static GroupView repair(TestCluster cluster) throws IOException {
         try {
             return awaitRecovered(cluster, UNAIDED_TIMEOUT);
         } catch (IllegalStateException e) {
-            System.out.println("    the group has not recovered by itself, so the test repairs it");
+            System.out.println("    the group has not recovered automatically, so the test repairs it");
         }
         GroupView group = Objects.requireNonNull(cluster.api().group(TestCluster.GROUP), "no leader responds");
         for (MemberView member : group.members()) {
@@ -221,14 +223,14 @@ final class EnduranceRun implements DaemonSetup, AutoCloseable {
         rebuild(cluster, replica);
     }
 
-    private static void rebuild(TestCluster cluster, String member) throws IOException {
+    private static void rebuild(TestCluster cluster, String member) {
         String reason = "errant transactions";
         // Both are rejected if an earlier attempt has had their effect.
-        cluster.api().tryCommand(new AdminCommand.Fence(TestCluster.GROUP, member, 0, ACTOR, reason));
+        cluster.api().submit(new AdminCommand.Fence(TestCluster.GROUP, member, 0, ACTOR, reason), UNAIDED_TIMEOUT);
         try {
             command(cluster, new AdminCommand.Rebuild(TestCluster.GROUP, member, null, 0, ACTOR, reason));
         } finally {
-            cluster.api().tryCommand(new AdminCommand.Unfence(TestCluster.GROUP, member, ACTOR, reason));
+            cluster.api().submit(new AdminCommand.Unfence(TestCluster.GROUP, member, ACTOR, reason), UNAIDED_TIMEOUT);
         }
     }
 

@@ -49,7 +49,7 @@ record ScheduledFault(Kind kind, Target target, long startMillis, long durationM
             this.weight = weight;
         }
 
-        /** True if it ends by itself, and so has no duration. */
+        /** True if it is instantaneous, and so has no duration. */
         boolean isInstant() {
             return this == RESTART || this == KILL_AGENT || this == SWITCHOVER;
         }
@@ -108,7 +108,7 @@ record ScheduledFault(Kind kind, Target target, long startMillis, long durationM
                             .toList() + ", got " + label(target) + ".");
         }
         if (kind.isInstant() && durationMillis != 0) {
-            throw new IllegalArgumentException(label(kind) + " ends by itself, so its duration must be 0.");
+            throw new IllegalArgumentException(label(kind) + " is instantaneous, so its duration must be 0.");
         }
         if (durationMillis == NEVER && !kind.isTotalFailure()) {
             throw new IllegalArgumentException(

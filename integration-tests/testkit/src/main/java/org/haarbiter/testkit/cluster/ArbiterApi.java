@@ -326,6 +326,13 @@ public final class ArbiterApi {
         return result;
     }
 
+    /** Repeats a command until a leader accepts or rejects it, so that it outlasts an election. */
+    public void submit(AdminCommand command, Duration timeout) {
+        Polling.await("a leader responds to " + command, timeout)
+                .ignoreExceptionsInstanceOf(IOException.class)
+                .untilAsserted(() -> tryCommand(command));
+    }
+
     private @Nullable CommandResult post(HostPort master, AdminCommand command) throws IOException {
         HttpURLConnection connection = open(master, "/v1/commands");
         try {

@@ -1,13 +1,16 @@
 package org.haarbiter.testkit.cluster;
 
+import java.io.File;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.Comparator;
+import java.util.Objects;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
 
@@ -44,11 +47,17 @@ public final class WorkDirectories {
     /** Copies the logs, and the configuration files without secrets, to a permanent directory. Returns that directory. */
     public static Path saveLogs(Path workDir, Path directory) throws IOException {
         Files.createDirectories(directory);
-        try (Stream<Path> files = Files.walk(workDir, 2)) {
-            for (Path file : files.filter(WorkDirectories::isDiagnosticFile).toList()) {
-                Path copy =
-                        directory.resolve(workDir.relativize(file).toString().replace('/', '-'));
-                Files.copy(file, copy, StandardCopyOption.REPLACE_EXISTING);
+        // Unlike Files, File tolerates the temporary files that running servers delete meanwhile.
+        for (File entry : Objects.requireNonNullElse(workDir.toFile().listFiles(), new File[0])) {
+            for (File file : Objects.requireNonNullElse(entry.listFiles(), new File[] {entry})) {
+                if (isDiagnosticFile(file.toPath())) {
+                    String name = workDir.relativize(file.toPath()).toString().replace('/', '-');
+                    try {
+                        Files.copy(file.toPath(), directory.resolve(name), StandardCopyOption.REPLACE_EXISTING);
+                    } catch (NoSuchFileException e) {
+                        System.err.println(file + " was rotated before it could be saved");
+                    }
+                }
             }
         }
         return directory;
