@@ -797,18 +797,24 @@ public final class AgentCore {
         boolean dead = server.state() == ServerState.DEAD;
         String detail = dead && server.detail().isEmpty() ? exitEvidence : server.detail();
         StateCause cause = server.server().cause();
+        // The agent fences an unreadable server, but reports it like one that rejects its login. The masters would take
+        // its empty position
+        // for that of a server without transactions, and promote a member that lacks them.
+        Problem unreadable = server.unreadableReason();
+        boolean readable = unreadable == null;
         return new MemberReport(
                 reportIdentity,
-                server.server()
-                        .withState(server.state(), detail)
+                (unreadable == null || dead
+                                ? server.server().withState(server.state(), detail)
+                                : server.server().withState(ServerState.UNKNOWN, unreadable.message()))
                         .withCause(dead && exitedDuringFence && cause == StateCause.OTHER ? StateCause.FENCE : cause)
                         .withWritable(server.writable() || state.writableEpoch() > 0),
                 server.replication(),
                 new MemberReport.Epochs(
                         heartbeats.term(),
                         currentGoal == null ? 0 : currentGoal.epoch(),
-                        state.sealedEpoch(),
-                        reconciler.reportedFencedEpoch(),
+                        readable ? state.sealedEpoch() : 0,
+                        readable ? reconciler.reportedFencedEpoch() : 0,
                         state.writableEpoch()),
                 new AckStatus(
                         server.syncReplicas(),
@@ -818,7 +824,7 @@ public final class AgentCore {
                         server.ackStatus().cancelledUpTo(),
                         server.ackStatus().replicas()),
                 new MemberReport.DataStatus(
-                        completeness.isComplete() && valid,
+                        completeness.isComplete() && valid && readable,
                         validity,
                         savedTransactions(),
                         !completeness.startConfirmed(),

@@ -118,6 +118,11 @@ public record Observation(
         return ageNanos != NO_RESPONSE;
     }
 
+    /** The blocker if this is, or repeats, an observation {@linkplain #ofUnsupportedVersion without a position}; otherwise null. */
+    public @Nullable Problem unreadableReason() {
+        return received().isEmpty() ? checks.unsupportedMode() : null;
+    }
+
     /** True if this agent is on standby: the elected node's agent reports for the member and enforces its goal. */
     public boolean isStandby() {
         return node != null && !node.elected();
@@ -256,7 +261,7 @@ public record Observation(
                 stoppedThreads);
     }
 
-    /** The observation of a server that is too old to be managed. The reason, one sentence, is its only problem. */
+    /** The observation of a server whose version cannot be managed. The reason, one sentence, is its only problem. */
     public static Observation ofUnsupportedVersion(ServerStatus server, String reason) {
         Problem blocker = Problem.critical(ProblemCode.SERVER_MODE_UNSUPPORTED, reason, "");
         return new Observation(server, ReplicationStatus.UNKNOWN, AckStatus.UNKNOWN, false, List.of())

@@ -22,12 +22,13 @@ final class ScenarioServer {
     private static final String SETTINGS =
             "state, detail, responds, full-response, connected, instance, accepts-reads, writable, source,"
                     + " receiving, applying, stopped, received, applied, rebuilding, sync-replicas, sends-acks, elected-term, lag,"
-                    + " max-loss, drops-unapplied, required-acks, commit-wait, started-ago, response-age";
+                    + " max-loss, drops-unapplied, required-acks, commit-wait, started-ago, response-age, supported";
 
     private ServerState state = ServerState.RUNNING;
     private String detail = "";
     private int process = 1;
     private boolean reachable = true;
+    private boolean supported = true;
     private boolean rejectsReads;
     private boolean writable;
     private @Nullable HostPort source;
@@ -67,6 +68,7 @@ final class ScenarioServer {
             case "responds" -> responds = line.yesOrNo(value, setting);
             case "full-response" -> fullResponse = line.yesOrNo(value, setting);
             case "connected" -> reachable = line.yesOrNo(value, setting);
+            case "supported" -> supported = line.yesOrNo(value, setting);
             case "instance" -> process = line.number(value, "a process number");
             case "accepts-reads" -> rejectsReads = !line.yesOrNo(value, setting);
             case "writable" -> writable = line.yesOrNo(value, setting);
@@ -116,8 +118,12 @@ final class ScenarioServer {
     }
 
     Observation current() {
+        ServerStatus status = new ServerStatus(state, detail, instance(), "server-of-db1", "1", writable);
+        if (!supported) {
+            return Observation.ofUnsupportedVersion(status, "Its version is too new.");
+        }
         return new Observation(
-                new ServerStatus(state, detail, instance(), "server-of-db1", "1", writable),
+                status,
                 new ReplicationStatus(
                         source,
                         receiving,

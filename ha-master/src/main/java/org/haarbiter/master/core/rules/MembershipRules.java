@@ -339,9 +339,15 @@ final class MembershipRules {
             MemberReport report = lastReport.report();
             Member loggedMember = group.members().get(report.member());
             boolean outside = loggedMember == null || loggedMember.status() == MembershipStatus.OUT_OF_SYNC;
-            if (!outside
-                    || report.member().equals(group.primary())
-                    || !snapshot.isInState(ServerState.RUNNING, report.member())
+            if (!outside || report.member().equals(group.primary())) {
+                continue;
+            }
+            Problem unsupported = report.checks().unsupportedMode();
+            if (unsupported != null) {
+                waitReason = report.member() + " cannot be managed: " + unsupported.text();
+                continue;
+            }
+            if (!snapshot.isInState(ServerState.RUNNING, report.member())
                     || report.writable()
                     || report.protocol() != group.protocol()) {
                 continue;
@@ -353,11 +359,6 @@ final class MembershipRules {
             }
             if (TransitionEffects.mustRestartFirst(snapshot, report)) {
                 waitReason = report.member() + " must be restarted with its new settings first";
-                continue;
-            }
-            Problem unsupported = report.checks().unsupportedMode();
-            if (unsupported != null) {
-                waitReason = report.member() + " cannot be managed: " + unsupported.text();
                 continue;
             }
             if (lastReport.mayBeClone(group)) {

@@ -30,6 +30,17 @@ final class PrimaryFailureRules {
     /** {@link Rule#PRIMARY_RESTARTED}. */
     static Verdict checkRestarted(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
+        ReceivedReport primary = snapshot.reportOf(group.primary());
+        if (primary != null
+                && snapshot.primaryRestarted()
+                && snapshot.isInState(ServerState.UNKNOWN, group.primary())
+                && primary.report().checks().unsupportedMode() != null) {
+            // Its agent will never make it writable, so this is a failure.
+            return FailoverInitiator.startIfReady(
+                    snapshot,
+                    Trigger.PRIMARY_RESTARTED,
+                    group.primary() + " was restarted with an unsupported version");
+        }
         return snapshot.primaryRestarted() && snapshot.isInState(ServerState.RUNNING, group.primary())
                 ? FailoverInitiator.startOrQueue(
                         snapshot, Trigger.PRIMARY_RESTARTED, group.primary() + " was restarted and is fenced")
