@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestReporter;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Runs hactl against a large fleet and bounds the heap per group. docs/explanation/sizing.md has results for 1,000 groups. */
+/** Runs hactl against a large fleet and bounds the heap per group. */
 class LargeFleetTest {
     private static final int GROUPS = Integer.getInteger("fleet.groups", 100);
     private static final int MEMBERS = 4;

@@ -5,18 +5,29 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Map;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
 /**
  * A documentation page that is generated from the code, fully or in part. {@code -Ddocs.rewrite=true} regenerates it.
  */
 public final class GeneratedPage {
+    private static final Pattern SECTION = Pattern.compile(
+            "(<!-- generated: ([a-z -]+) -->\n).*?(<!-- end of generated section -->\n)", Pattern.DOTALL);
+
     private final Path file;
 
     /**
      * @param name the page's path in the documentation directory
      */
     public GeneratedPage(String name) {
-        file = Path.of("..", "docs", name);
+        this(Path.of("..", "docs", name));
+    }
+
+    /** A page or an image anywhere in the checkout. */
+    public GeneratedPage(Path file) {
+        this.file = file;
     }
 
     /** The page's current content. */
@@ -36,6 +47,18 @@ public final class GeneratedPage {
     public void checkTable(String heading, String expected) throws IOException {
         String text = text();
         check(text.substring(0, tableStart(text, heading)) + expected + text.substring(tableEnd(text, heading)));
+    }
+
+    /** Fails unless the page's marked sections are exactly these, by name. The rest of the page is handwritten. */
+    public void checkSections(Map<String, String> expected) throws IOException {
+        String text = text();
+        assertThat(SECTION.matcher(text).results().map(section -> section.group(2)))
+                .as("the generated sections of %s", file)
+                .containsExactlyInAnyOrderElementsOf(expected.keySet());
+        // Without the empty lines, a marker would become part of a table or paragraph.
+        check(SECTION.matcher(text)
+                .replaceAll(section -> Matcher.quoteReplacement(
+                        section.group(1) + "\n" + expected.get(section.group(2)) + "\n" + section.group(3))));
     }
 
     private int tableStart(String text, String heading) {

@@ -26,7 +26,7 @@ class CrashRejoinIT {
         System.out.println("logs are kept in " + workDir + " if this fails");
     }
 
-    /** The load is random, and a few of its crashes need a rebuild: see "crash-rejoin" in docs/explanation/benchmarks.md. */
+    /** The load is random, and a few of its crashes need a rebuild, as {@code scripts/bench.sh crash-rejoin} shows. */
     @Test
     @Tag("gate")
     void crashedPrimaryRejoinsWithoutCopy() throws Exception {

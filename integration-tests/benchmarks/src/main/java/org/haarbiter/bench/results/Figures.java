@@ -1,0 +1,263 @@
+package org.haarbiter.bench.results;
+
+import java.util.ArrayList;
+import java.util.DoubleSummaryStatistics;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.haarbiter.bench.results.ResultsFile.Run;
+import org.haarbiter.bench.results.ResultsFile.Status;
+
+/** Turns the results file into the generated sections of the documentation. Each method returns a page's sections, in Markdown, by name. */
+public final class Figures {
+    /** The faults of the comparison that need a failover. */
+    static final List<String> FAILURES = List.of("kill", "power-loss", "partition");
+
+    private final ResultsFile results;
+
+    public Figures(ResultsFile results) {
+        this.results = results;
+    }
+
+    /** For the README. */
+    public Map<String, String> readme() {
+        List<Benchmark> own = Benchmark.DEFAULTS.stream()
+                .filter(row -> series(row).option("--peer").equals("arbiter"))
+                .toList();
+        List<List<String>> rows = own.stream()
+                .map(this::series)
+                .map(row -> List.of(
+                        row.servers(),
+                        row.median("/0/kill/outageMillis", Series::seconds),
+                        row.median("/0/power-loss/outageMillis", Series::seconds),
+                        row.median("/0/pause/outageMillis", Series::seconds) + sideEffects(row, "pause")))
+                .toList();
+        return Map.of(
+                "outages",
+                table(
+                                List.of(
+                                        "servers",
+                                        "`kill -9` of the primary",
+                                        "its host loses power",
+                                        "its host pauses for 1 s"),
+                                rows)
+                        + source("scripts/bench.sh peers", own));
+    }
+
+    /** For the page of benchmarks. */
+    public Map<String, String> benchmarks() {
+        return Map.of(
+                "defaults", comparison(Benchmark.DEFAULTS),
+                "tuned", comparison(Benchmark.TUNED),
+                "applications", applications(),
+                "survive", survive(),
+                "site", site(),
+                "member", member(),
+                "machine", machine());
+    }
+
+    /** For the page on sizing. */
+    public Map<String, String> sizing() {
+        Series idle = series(Benchmark.IDLE);
+        Series fleet = series(Benchmark.FLEET);
+        return Map.of(
+                "resources",
+                table(
+                                List.of("idle process", "resident memory", "CPU, of one core"),
+                                List.of(
+                                        usage("the agent of a MySQL primary", idle, "/agent mysql-1"),
+                                        usage("the agent of a replica", idle, "/agent mysql-2"),
+                                        usage("one of three masters, with one group", idle, "/master m1"),
+                                        usage(
+                                                "a single master, with 1,000 groups of 4 fake members",
+                                                fleet,
+                                                "/masters/m1")))
+                        + source(Benchmark.IDLE)
+                        + source(Benchmark.FLEET));
+    }
+
+    /** The comparison as an SVG file. */
+    public String chart() {
+        return PeersChart.render(
+                Benchmark.DEFAULTS.stream().map(this::series).toList(),
+                Benchmark.TUNED.stream().map(this::series).toList(),
+                source(
+                                "scripts/bench.sh peers",
+                                Stream.concat(Benchmark.DEFAULTS.stream(), Benchmark.TUNED.stream())
+                                        .toList())
+                        .replace("`", "")
+                        .strip());
+    }
+
+    private Series series(Benchmark benchmark) {
+        return Series.of(results, benchmark);
+    }
+
+    private String comparison(List<Benchmark> benchmarks) {
+        List<List<String>> rows = new ArrayList<>();
+        for (Benchmark benchmark : benchmarks) {
+            Series row = series(benchmark);
+            List<String> cells = new ArrayList<>(List.of(row.servers(), row.system(), row.option("--settings")));
+            Stream.concat(FAILURES.stream(), Stream.of("pause"))
+                    .forEach(fault -> cells.add(row.times("/0/" + fault + "/outageMillis") + sideEffects(row, fault)));
+            rows.add(cells);
+        }
+        return table(List.of("servers", "system", "settings", "kill", "power loss", "partition", "1 s pause"), rows)
+                + source("scripts/bench.sh peers --engine ENGINE --peer SYSTEM --settings SETTINGS", benchmarks);
+    }
+
+    /** What a fault cost apart from the outage, each part after a semicolon; empty if nothing. */
+    static String sideEffects(Series row, String fault) {
+        String prefix = "/0/" + fault + "/";
+        StringBuilder text = new StringBuilder();
+        if (fault.equals("pause") && row.count(prefix + "failovers") > 0) {
+            text.append("; failover in %d of %d runs"
+                    .formatted(row.count(prefix + "failovers"), row.runs().size()));
+        }
+        if (fault.equals("pause") && row.count(prefix + "oldPrimaryExited") > 0) {
+            text.append("; server killed in ").append(row.count(prefix + "oldPrimaryExited"));
+        }
+        if (row.max(prefix + "failovers") > 1) {
+            text.append("; ")
+                    .append(Series.number(row.max(prefix + "failovers")))
+                    .append(" failovers");
+        }
+        if (row.max(prefix + "lost") > 0) {
+            text.append("; ").append(Series.number(row.max(prefix + "lost"))).append(" lost");
+        }
+        if (row.max(prefix + "twoWritersMillis") > 0) {
+            text.append("; two writers for ").append(Series.seconds(row.max(prefix + "twoWritersMillis")));
+        }
+        return text.toString();
+    }
+
+    private String applications() {
+        Series runs = series(Benchmark.APPLICATIONS);
+        Function<String, String> cell = pointer -> !runs.isMeasured()
+                ? Series.NOT_MEASURED
+                : (runs.count(pointer + "/resumed") < runs.runs().size() ? "at least " : "")
+                        + runs.times(pointer + "/outage_ms") + "; "
+                        + runs.median(pointer + "/failed", Series::number) + " failed";
+        List<List<String>> rows = Stream.of(
+                        Map.entry("`ha-client`", "ha-client"),
+                        Map.entry("virtual IP", "vip"),
+                        Map.entry("HAProxy", "haproxy"),
+                        Map.entry("DNS", "dns"))
+                .map(route -> List.of(
+                        route.getKey(),
+                        cell.apply("/switchover/" + route.getValue()),
+                        cell.apply("/power-loss/" + route.getValue())))
+                .toList();
+        return table(List.of("route", "switchover", "power loss"), rows) + source(Benchmark.APPLICATIONS);
+    }
+
+    private String survive() {
+        Series runs = series(Benchmark.SURVIVE);
+        List<List<String>> rows = Stream.of("asynchronous", "host", "site")
+                .map(policy -> List.of(
+                        policy.equals("asynchronous") ? policy : "`survive: " + policy + "`",
+                        runs.median("/0/" + policy + "/commit_ms/median", millis -> decimal(millis) + " ms"),
+                        runs.median("/0/" + policy + "/commits_per_second", Series::number),
+                        policy.equals("site") ? runs.times("/0/outage_ms") : ""))
+                .toList();
+        return table(
+                        List.of(
+                                "policy",
+                                "a commit of one client",
+                                "commits/s of 32 clients",
+                                "outage if the site is lost"),
+                        rows)
+                + source(Benchmark.SURVIVE);
+    }
+
+    private String site() {
+        Series runs = series(Benchmark.SITE);
+        return table(
+                        List.of("writable again", "after"),
+                        List.of(
+                                List.of("half of the groups", runs.times("/written_ms/median")),
+                                List.of("all groups", runs.times("/written_ms/max"))))
+                + source(Benchmark.SITE);
+    }
+
+    private String member() {
+        Series runs = series(Benchmark.MEMBER);
+        String pointer = "/requests_per_cpu_second/lookups_by_account";
+        return table(
+                        List.of("method", "lookups per CPU second"),
+                        List.of(
+                                List.of("all rounds, JIT compilation included", runs.median(pointer, Series::number)),
+                                List.of(
+                                        "the best round, without JIT compilation",
+                                        runs.median(pointer + "_best_round_without_jit", Series::number))))
+                + source(Benchmark.MEMBER);
+    }
+
+    private static List<String> usage(String label, Series runs, String pointer) {
+        return List.of(
+                label,
+                runs.median(pointer + "/memory_mb", megabytes -> Series.number(megabytes) + " MB"),
+                runs.median(pointer + "/cpu_percent", percent -> decimal(percent) + " %"));
+    }
+
+    private String machine() {
+        List<Run> runs = published(Benchmark.all());
+        if (runs.isEmpty()) {
+            return "Nothing has been measured yet.\n";
+        }
+        DoubleSummaryStatistics load =
+                runs.stream().mapToDouble(Run::loadAverage).summaryStatistics();
+        return """
+                Measured on %s, with %s. The machine was idle before and after each run; its load average, which includes the previous
+                run, was %s to %s. Runs left out: %d on a busy machine, and %d that failed.
+                """.formatted(
+                        distinct(runs, run -> run.date().substring(0, run.date().indexOf('T'))),
+                        distinct(runs, Run::machine),
+                        decimal(load.getMin()),
+                        decimal(load.getMax()),
+                        count(Status.BUSY),
+                        count(Status.FAILED));
+    }
+
+    private int count(Status status) {
+        return Benchmark.all().stream()
+                .mapToInt(benchmark -> results.runs(benchmark, status).size())
+                .sum();
+    }
+
+    private List<Run> published(List<Benchmark> benchmarks) {
+        return benchmarks.stream()
+                .flatMap(benchmark -> series(benchmark).runs().stream())
+                .toList();
+    }
+
+    private String source(Benchmark benchmark) {
+        return source(benchmark.command(), List.of(benchmark));
+    }
+
+    private String source(String command, List<Benchmark> benchmarks) {
+        String commits = distinct(published(benchmarks), Run::commit);
+        return "\nFrom `" + command + (commits.isEmpty() ? "`.\n" : "` at commit " + commits + ".\n");
+    }
+
+    private static String distinct(List<Run> runs, Function<Run, String> property) {
+        return runs.stream().map(property).distinct().collect(Collectors.joining(" and "));
+    }
+
+    private static String decimal(double value) {
+        return String.format(Locale.ROOT, "%.1f", value);
+    }
+
+    private static String table(List<String> header, List<List<String>> rows) {
+        return row(header)
+                + "|" + " --- |".repeat(header.size()) + "\n"
+                + rows.stream().map(Figures::row).collect(Collectors.joining());
+    }
+
+    private static String row(List<String> cells) {
+        return "| " + String.join(" | ", cells) + " |\n";
+    }
+}
