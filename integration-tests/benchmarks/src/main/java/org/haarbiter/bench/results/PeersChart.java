@@ -34,13 +34,18 @@ final class PeersChart {
         for (int i = 0; i < Figures.FAILURES.size(); i++) {
             chart.bar(12 + 90 * i, y + 11, 12, i, Figures.FAILURES.get(i));
         }
-        chart.text(290, y + 19, "", "Shorter is better. Median outage and worst loss of three runs. " + source);
+        chart.text(290, y + 19, "", "Median outage and worst loss of three runs. " + source);
+        chart.text(
+                290,
+                y + 34,
+                "",
+                "With their defaults, orchestrator and MHA replicate asynchronously and fence nothing.");
         return """
                 <svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d" font-family="sans-serif" font-size="10.5" fill="#1f2328">
                 <title>Outage, acknowledged writes lost and the cost of a 1 s pause, by failover system</title>
                 <rect width="100%%" height="100%%" rx="6" fill="#fff"/>
                 %s</svg>
-                """.formatted(WIDTH, y + 30, chart.svg);
+                """.formatted(WIDTH, y + 45, chart.svg);
     }
 
     private void extendScales(Series row) {
