@@ -1,6 +1,8 @@
 package org.haarbiter.master.admin;
 
+import com.fasterxml.jackson.core.JsonFactory;
 import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.core.util.JsonRecyclerPools;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -45,6 +47,8 @@ import org.slf4j.LoggerFactory;
 
 /** The handlers that the {@link RouteTable} refers to. They block until the backend responds. Thread-safe. */
 final class AdminHandlers {
+    private static final int RECYCLED_BUFFERS = 4;
+
     private static final Logger LOG = LoggerFactory.getLogger(AdminHandlers.class);
 
     /** The session cookie's name. The cookie is sent only to this host, and only from pages of the same domain. */
@@ -115,7 +119,10 @@ final class AdminHandlers {
     /** The last status sent and its encoded response. Guarded by this. */
     private Map.@Nullable Entry<StatusView, CachedResponse> cachedStatus;
 
-    private final ObjectMapper json = JsonMapper.builder()
+    /** By default, each request thread would keep the buffers of its largest response, which add up to 10 MB. */
+    private final ObjectMapper json = JsonMapper.builder(JsonFactory.builder()
+                    .recyclerPool(JsonRecyclerPools.newBoundedPool(RECYCLED_BUFFERS))
+                    .build())
             .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
             .build();
 
