@@ -26,6 +26,7 @@ import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.RoleGoal;
 import org.haarbiter.common.model.ServerKill;
 import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.ServerStatus;
 import org.haarbiter.common.model.StateCause;
 import org.haarbiter.common.model.TargetRole;
 import org.jspecify.annotations.Nullable;
@@ -797,17 +798,16 @@ public final class AgentCore {
         boolean dead = server.state() == ServerState.DEAD;
         String detail = dead && server.detail().isEmpty() ? exitEvidence : server.detail();
         StateCause cause = server.server().cause();
-        // The agent fences an unreadable server, but reports it like one that rejects its login. The masters would take
-        // its empty position
-        // for that of a server without transactions, and promote a member that lacks them.
+        // The agent fences an unreadable server, but reports it like one that rejects its login. The masters would
+        // take its empty position for that of a server without transactions, and promote a member that lacks them.
         Problem unreadable = server.unreadableReason();
         boolean readable = unreadable == null;
+        ServerStatus status = unreadable == null || dead
+                ? server.server().withState(server.state(), detail)
+                : server.server().withState(ServerState.UNKNOWN, unreadable.message());
         return new MemberReport(
                 reportIdentity,
-                (unreadable == null || dead
-                                ? server.server().withState(server.state(), detail)
-                                : server.server().withState(ServerState.UNKNOWN, unreadable.message()))
-                        .withCause(dead && exitedDuringFence && cause == StateCause.OTHER ? StateCause.FENCE : cause)
+                status.withCause(dead && exitedDuringFence && cause == StateCause.OTHER ? StateCause.FENCE : cause)
                         .withWritable(server.writable() || state.writableEpoch() > 0),
                 server.replication(),
                 new MemberReport.Epochs(
