@@ -669,6 +669,7 @@ abstract class MariadbContract extends SqlContract {
         assertThat(observation.checks().blockers())
                 .containsExactly(Problem.critical(ProblemCode.SERVER_MODE_UNSUPPORTED, sentence, ""));
         assertThat(observation.problems()).isEmpty();
+        assertThat(observation.unreadableReason()).isNotNull();
         // It reports no position, so its acks would count for nothing.
         Engine engine = nodes.get(0).engine;
         assertThatThrownBy(
