@@ -16,7 +16,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.regex.MatchResult;
-import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -32,6 +31,7 @@ import org.haarbiter.common.api.ReportView;
 import org.haarbiter.common.api.SiteView;
 import org.haarbiter.common.api.StatusView;
 import org.haarbiter.common.api.WhyView;
+import org.haarbiter.common.docs.GeneratedPage;
 import org.junit.jupiter.api.Test;
 import picocli.CommandLine;
 import picocli.CommandLine.Model.ArgSpec;
@@ -51,31 +51,12 @@ class HactlPageTest {
     private static final Pattern COMMAND_MENTION =
             Pattern.compile("`hactl (?:-o json )?([a-z][a-z-]*)(?: ([^ `]+))?[^`]*`");
 
-    private static final Pattern GENERATED_SECTION = Pattern.compile(
-            "(<!-- generated: ([a-z -]+) -->\n)(.*?)(<!-- end of generated section -->\n)", Pattern.DOTALL);
-
     @Test
     void referenceMatchesCommands() throws IOException {
-        CommandSpec root = root();
-        Map<String, String> sections = generateSections(root);
-        if (Boolean.getBoolean("docs.rewrite")) {
-            String written = GENERATED_SECTION
-                    .matcher(Files.readString(PAGE))
-                    .replaceAll(section -> Matcher.quoteReplacement(section.group(1)
-                            + sections.getOrDefault(section.group(2), section.group(3))
-                            + section.group(4)));
-            Files.writeString(PAGE, written);
-        }
-        Map<String, String> found = new LinkedHashMap<>();
-        for (MatchResult section :
-                GENERATED_SECTION.matcher(Files.readString(PAGE)).results().toList()) {
-            assertThat(found).as("duplicate sections").doesNotContainKey(section.group(2));
-            found.put(section.group(2), section.group(3));
-        }
-        assertThat(found.keySet()).containsExactlyElementsOf(sections.keySet());
-        sections.forEach((name, text) -> assertThat(found.get(name))
-                .as("section '%s' of docs/reference/hactl.md (-Ddocs.rewrite=true regenerates it)", name)
-                .isEqualTo(text));
+        Map<String, String> sections = generateSections(root());
+        GeneratedPage page = new GeneratedPage(PAGE);
+        assertThat(page.sectionNames()).containsExactlyElementsOf(sections.keySet());
+        page.checkSections(sections);
     }
 
     @Test

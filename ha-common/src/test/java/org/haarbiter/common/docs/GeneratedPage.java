@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -49,16 +50,22 @@ public final class GeneratedPage {
         check(text.substring(0, tableStart(text, heading)) + expected + text.substring(tableEnd(text, heading)));
     }
 
+    /** The names of the page's marked sections, in their order. */
+    public List<String> sectionNames() throws IOException {
+        return SECTION.matcher(text())
+                .results()
+                .map(section -> section.group(2))
+                .toList();
+    }
+
     /** Fails unless the page's marked sections are exactly these, by name. The rest of the page is handwritten. */
     public void checkSections(Map<String, String> expected) throws IOException {
-        String text = text();
-        assertThat(SECTION.matcher(text).results().map(section -> section.group(2)))
+        assertThat(sectionNames())
                 .as("the generated sections of %s", file)
                 .containsExactlyInAnyOrderElementsOf(expected.keySet());
-        // Without the empty lines, a marker would become part of a table or paragraph.
-        check(SECTION.matcher(text)
+        check(SECTION.matcher(text())
                 .replaceAll(section -> Matcher.quoteReplacement(
-                        section.group(1) + "\n" + expected.get(section.group(2)) + "\n" + section.group(3))));
+                        section.group(1) + expected.get(section.group(2)) + section.group(3))));
     }
 
     private int tableStart(String text, String heading) {

@@ -3,6 +3,7 @@ package org.haarbiter.master.admin;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
+import java.util.Map;
 import java.util.stream.Collectors;
 import org.haarbiter.common.docs.GeneratedPage;
 import org.junit.jupiter.api.Test;
@@ -10,8 +11,6 @@ import org.junit.jupiter.api.Test;
 /** The security documentation lists the role that each command requires. */
 class SecurityPageTest {
     private static final GeneratedPage PAGE = new GeneratedPage("how-to/security.md");
-    private static final String BEGIN = "<!-- generated: roles of commands -->\n";
-    private static final String END = "<!-- end of generated section -->\n";
 
     @Test
     void pageListsRequiredRoleOfEachCommand() throws IOException {
@@ -21,10 +20,7 @@ class SecurityPageTest {
                         "| `" + entry.getKey() + "` | `" + entry.getValue().label() + "` |\n")
                 .collect(Collectors.joining(
                         "", "\n| command of the API | needs |\n| --- | --- |\n", "| every other | `operator` |\n\n"));
-        String page = PAGE.text();
-        int from = page.indexOf(BEGIN) + BEGIN.length();
-        int to = page.indexOf(END, from);
-        PAGE.check(page.substring(0, from) + table + page.substring(to));
+        PAGE.checkSections(Map.of("roles of commands", table));
     }
 
     @Test

@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.Map;
+import java.util.TreeMap;
 import org.haarbiter.bench.results.Benchmark;
 import org.haarbiter.bench.results.Figures;
 import org.haarbiter.bench.results.ResultsFile;
@@ -25,12 +27,19 @@ class FiguresPageTest {
         return new GeneratedPage(Checkout.root().resolve(path));
     }
 
+    /** Without the empty lines, a marker would become part of a table or paragraph. */
+    private static Map<String, String> padded(Map<String, String> sections) {
+        Map<String, String> padded = new TreeMap<>(sections);
+        padded.replaceAll((name, text) -> "\n" + text + "\n");
+        return padded;
+    }
+
     @Test
     void pagesShowTheResultsFile() throws IOException {
         Figures figures = new Figures(published());
-        page("README.md").checkSections(figures.readme());
-        page("docs/explanation/benchmarks.md").checkSections(figures.benchmarks());
-        page("docs/explanation/sizing.md").checkSections(figures.sizing());
+        page("README.md").checkSections(padded(figures.readme()));
+        page("docs/explanation/benchmarks.md").checkSections(padded(figures.benchmarks()));
+        page("docs/explanation/sizing.md").checkSections(padded(figures.sizing()));
         page("docs/images/peers.svg").check(figures.chart());
     }
 
