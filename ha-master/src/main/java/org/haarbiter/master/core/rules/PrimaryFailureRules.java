@@ -5,6 +5,7 @@ import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.HighWaterMarks;
 import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.rules.Verdict.Block;
 import org.haarbiter.master.core.rules.Verdict.Skip;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Trigger;
@@ -31,20 +32,24 @@ final class PrimaryFailureRules {
     static Verdict checkRestarted(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
         ReceivedReport primary = snapshot.reportOf(group.primary());
-        if (primary != null
-                && snapshot.primaryRestarted()
-                && snapshot.isInState(ServerState.UNKNOWN, group.primary())
-                && primary.report().checks().unsupportedMode() != null) {
-            // Its agent will never make it writable, so this is a failure.
-            return FailoverInitiator.startIfReady(
-                    snapshot,
-                    Trigger.PRIMARY_RESTARTED,
-                    group.primary() + " was restarted with an unsupported version");
+        if (primary == null || !snapshot.primaryRestarted()) {
+            return new Skip(group.primary() + " was not restarted");
         }
-        return snapshot.primaryRestarted() && snapshot.isInState(ServerState.RUNNING, group.primary())
-                ? FailoverInitiator.startOrQueue(
-                        snapshot, Trigger.PRIMARY_RESTARTED, group.primary() + " was restarted and is fenced")
-                : new Skip(group.primary() + " was not restarted");
+        if (snapshot.isInState(ServerState.RUNNING, group.primary())) {
+            return FailoverInitiator.startOrQueue(
+                    snapshot, Trigger.PRIMARY_RESTARTED, group.primary() + " was restarted and is fenced");
+        }
+        if (!snapshot.isInState(ServerState.UNKNOWN, group.primary())) {
+            return new Skip(group.primary() + " was restarted, but is not running yet");
+        }
+        // The new process gets no lease, and its agent cannot promote it, so the exit of the old one remains a failure.
+        // Any process may be unknown until it has answered its first probe.
+        String cause = group.primary() + " was restarted, and its agent cannot manage it: "
+                + primary.report().detail();
+        long untilNanos = primary.since().stateNanos() + snapshot.heartbeatTimeoutNanos(group.primary());
+        return snapshot.nowNanos() < untilNanos
+                ? new Block(cause + "; waiting for its next probes", false, untilNanos)
+                : FailoverInitiator.startIfReady(snapshot, Trigger.PRIMARY_RESTARTED, cause);
     }
 
     /** {@link Rule#PRIMARY_RESET}. */

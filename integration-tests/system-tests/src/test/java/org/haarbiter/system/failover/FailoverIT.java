@@ -7,6 +7,7 @@ import java.nio.file.Path;
 import java.sql.SQLException;
 import java.time.Duration;
 import java.util.Objects;
+import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.GroupView;
 import org.haarbiter.common.api.OutageView;
 import org.haarbiter.common.api.SwitchView;
@@ -14,6 +15,8 @@ import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.settings.Timing;
 import org.haarbiter.system.RootPrivileges;
 import org.haarbiter.testkit.DataClient;
+import org.haarbiter.testkit.SqlServer;
+import org.haarbiter.testkit.TestAccount;
 import org.haarbiter.testkit.cluster.ArbiterSystem;
 import org.haarbiter.testkit.cluster.FailoverRun;
 import org.haarbiter.testkit.cluster.Fault;
@@ -132,6 +135,44 @@ class FailoverIT {
                             "has no replica that is catching up",
                             TIMEOUT,
                             g -> g.problems().stream().noneMatch(p -> p.code() == ProblemCode.REPLICA_CATCHING_UP));
+        }
+        WorkDirectories.delete(workDir);
+    }
+
+    /** The pause keeps the exit itself from causing the failover. */
+    @Test
+    void restartedPrimaryThatRejectsItsAgentIsReplaced() throws IOException, SQLException {
+        Path workDir = workDirectory();
+        try (TestCluster cluster = TestCluster.open(TestClusterSpec.of(TestClusterSpec.Engine.MARIADB, workDir, false)
+                .withMembers(3)
+                .withOneMaster())) {
+            SqlServer primary = cluster.awaitSteady(TIMEOUT);
+            cluster.api().awaitRecovered(TestCluster.GROUP, 3, TIMEOUT);
+            cluster.api().command(new AdminCommand.Pause(TestCluster.GROUP, null, 0, "test", "restart the primary"));
+            primary.executeAsRoot("SET sql_log_bin = 0", "ALTER USER " + TestAccount.AGENT.user() + " ACCOUNT LOCK");
+            primary.restart();
+            cluster.api()
+                    .await(
+                            TestCluster.GROUP,
+                            "cannot probe the primary",
+                            TIMEOUT,
+                            g -> g.problems().stream().anyMatch(p -> p.code() == ProblemCode.SERVER_STATE_UNKNOWN));
+
+            cluster.api().command(new AdminCommand.Resume(TestCluster.GROUP, null, "test", "restarted"));
+
+            cluster.api()
+                    .await(
+                            TestCluster.GROUP,
+                            "has failed over",
+                            TIMEOUT,
+                            g -> !g.primary().equals(primary.name()));
+            assertThat(cluster.awaitSteady(TIMEOUT).queryAsRoot("SELECT @@read_only"))
+                    .isEqualTo("0");
+            assertThat(primary.queryAsRoot("SELECT @@read_only")).isEqualTo("1");
+            assertThat(cluster.api().switches(TestCluster.GROUP))
+                    .filteredOn(view -> view.kind().equals("failover"))
+                    .singleElement()
+                    .satisfies(view -> assertThat(view.safety().proof()).contains("lossless"));
         }
         WorkDirectories.delete(workDir);
     }
