@@ -11,13 +11,13 @@ import org.jspecify.annotations.Nullable;
  * @param completeness whether it has everything that it ever acknowledged
  * @param startVerified false if the server may have started from restored data, and this master has no recent high-water mark to compare
  *     it with
- * @param missedMark the member's high-water mark while the member is below it; otherwise null
+ * @param unreachedMark the member's high-water mark while the member is below it, or its server is not running; otherwise null
  */
 public record DataState(
         DataValidity validity,
         Completeness completeness,
         boolean startVerified,
-        HighWaterMarks.@Nullable Mark missedMark) {
+        HighWaterMarks.@Nullable Mark unreachedMark) {
 
     /** Whether a member has everything that it ever acknowledged. */
     public enum Completeness {
@@ -44,7 +44,17 @@ public record DataState(
     }
 
     DataState unverified() {
-        return new DataState(validity, completeness, false, missedMark);
+        return new DataState(validity, completeness, false, unreachedMark);
+    }
+
+    /** This state for a member whose server is not running, so that its position may be empty although its data is not. */
+    DataState awaiting(HighWaterMarks.Mark mark) {
+        return new DataState(validity, completeness, startVerified, mark);
+    }
+
+    /** The member's high-water mark while the member is known to be below it; otherwise null. */
+    public HighWaterMarks.@Nullable Mark missedMark() {
+        return completeness == Completeness.LOST_UNAPPLIED || lostAppliedTransactions() ? unreachedMark : null;
     }
 
     /** True if the position describes the data. No other member is promoted, joins, or is compared. */

@@ -104,6 +104,8 @@ public final class HighWaterMarks {
             boolean keptApplied = !report.protocol().resyncsAutomatically()
                     && received.received().covers(tracked.mark.applied());
             data = data.belowMark(tracked.mark, keptApplied);
+        } else if (report.state() != ServerState.RUNNING) {
+            data = data.awaiting(tracked.mark);
         }
         return received.withData(data);
     }

@@ -62,7 +62,7 @@ final class LosslessProof {
     }
 
     /**
-     * A member that does not count as a replica, yet has more of the primary's own writes than every sealed replica; null if there is
+     * A member that does not count as a replica, yet has or had more of the primary's own writes than every sealed replica; null if there is
      * none. It may have replicated under an outdated goal, for too short a time to be noticed by {@link UnmanagedAcksRule}.
      */
     private static @Nullable String outOfSyncAndAhead(GroupSnapshot snapshot, List<ReceivedReport> sealed) {
@@ -78,13 +78,20 @@ final class LosslessProof {
                     || member.addition() != null) {
                 continue;
             }
-            Position writes = group.acknowledgedPart(lastReport.received());
-            if (!group.parsedMinPosition().covers(writes)
-                    && sealed.stream().noneMatch(replica -> replica.received().covers(writes))) {
+            // A restart does not revoke a replica's acks.
+            HighWaterMarks.Mark mark = lastReport.data().unreachedMark();
+            if (isAhead(group, lastReport.received(), sealed)
+                    || (mark != null && isAhead(group, mark.received(), sealed))) {
                 return member.name();
             }
         }
         return null;
+    }
+
+    private static boolean isAhead(Group group, Position position, List<ReceivedReport> sealed) {
+        Position writes = group.acknowledgedPart(position);
+        return !group.parsedMinPosition().covers(writes)
+                && sealed.stream().noneMatch(replica -> replica.received().covers(writes));
     }
 
     /** Model rules: {@code COUNT_ONLY_COMPLETE}, {@code COUNT_ONLY_SYNC}. */
