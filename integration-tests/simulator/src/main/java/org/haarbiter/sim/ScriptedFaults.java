@@ -84,7 +84,11 @@ final class ScriptedFaults {
         /** A bounded group's replicas receive nothing while its primary writes on their lease. The primary is then partitioned. */
         PEER_LEASE_OUTLASTS_LAG_LIMIT(Engines.SQL, BOUNDED, 3, Probing.PLAIN),
         /** A primary without acks exits while the replica that has received the most has applied the least. */
-        ADVANCED_ASYNC_REPLICA_APPLIES_SLOWLY(Engines.SQL);
+        ADVANCED_ASYNC_REPLICA_APPLIES_SLOWLY(Engines.SQL),
+        /** The primary and the only replica with its last writes restart with an unsupported version. */
+        HOLDERS_ARE_UPGRADED(Engines.MYSQL, Policy.LOSSLESS, 3, Probing.PLAIN),
+        /** A member that missed a failover alone acknowledges the new primary's last writes. It reports them, and then restarts with an unsupported version. */
+        OUT_OF_SYNC_HOLDER_IS_UPGRADED(Engines.MYSQL, Policy.LOSSLESS, 4, Probing.PLAIN);
 
         /** The number of scripts that the seeds of {@link SeedRange#SCRIPTED} take in turn. */
         private static final int FIRST_SCRIPTS = 10;
@@ -321,13 +325,7 @@ final class ScriptedFaults {
                 onFirstStep(first, Step.Promote.class, () -> {
                     faults.cutFromMasters(first);
                     // A candidate gets four heartbeat timeouts.
-                    schedule(
-                            2_200,
-                            2_400,
-                            () -> world.masters.forEach(master -> {
-                                world.network.heal(first.name, master.name);
-                                world.network.heal(master.name, first.name);
-                            }));
+                    schedule(2_200, 2_400, () -> reconnectToMasters(first));
                 });
             }
             case HOLDER_EXITS_BEFORE_SEAL -> losePrimaryAndHolder(primary, first, second, Step.Seal.class);
@@ -383,6 +381,55 @@ final class ScriptedFaults {
                     schedule(3_000, 3_500, () -> world.invariants.checkWriterHas(group, first, received));
                 });
             }
+            case HOLDERS_ARE_UPGRADED -> {
+                // Otherwise the holder's high-water mark would show the writes as applied, which is a second defence.
+                first.applyLagNanos = random.millis(1_000, 1_500);
+                world.network.cut(primary.name, second.name, false);
+                schedule(100, 300, () -> List.of(primary, first).forEach(this::upgrade));
+            }
+            case OUT_OF_SYNC_HOLDER_IS_UPGRADED -> {
+                SimServer holder = group.server(committed.replicas().get(2).name());
+                faults.cutFromMasters(holder);
+                primary.crash("killed");
+                schedule(1_200, 1_400, () -> loseOutOfSyncHolder(holder));
+            }
+        }
+    }
+
+    private void loseOutOfSyncHolder(SimServer holder) {
+        Group committed = Objects.requireNonNull(world.committed(holder.group));
+        if (committed.replicas().size() != 1) {
+            return;
+        }
+        SimServer primary = holder.group.server(committed.primary());
+        SimServer replica = holder.group.server(committed.replicas().get(0).name());
+        // The replica must not be sealed before the holder's report has arrived.
+        faults.cutFromMasters(replica);
+        world.network.cut(primary.name, replica.name, false);
+        holder.configure(committed.member(primary.name).address(), false, 0);
+        schedule(50, 150, () -> {
+            primary.crash("killed");
+            reconnectToMasters(holder);
+            schedule(800, 900, () -> upgrade(holder));
+            schedule(1_300, 1_400, () -> reconnectToMasters(replica));
+        });
+    }
+
+    /** Restarts the server with an unsupported version. An operator reverts that two seconds later, even if the faults have healed by then. */
+    private void upgrade(SimServer server) {
+        restart(server);
+        server.unsupportedVersion = true;
+        world.eventQueue.schedule(random.millis(2_000, 2_500), () -> {
+            server.crash("downgraded");
+            server.unsupportedVersion = false;
+            world.bootIfDown(server);
+        });
+    }
+
+    private void reconnectToMasters(SimServer server) {
+        for (SimMaster master : world.masters) {
+            world.network.heal(server.name, master.name);
+            world.network.heal(master.name, server.name);
         }
     }
 

@@ -239,6 +239,9 @@ final class SimServer extends SimProcess {
     /** True if the applier has stopped with an error: the server still receives, but applies nothing more. */
     boolean brokenApplier;
 
+    /** True while the server has a version whose position its agent cannot read. Changes only while the server is down. */
+    boolean unsupportedVersion;
+
     /** The threads that an operator has stopped, and that neither the agent nor a restart has started since. */
     ReplicationThreads stoppedByOperator = ReplicationThreads.NONE;
 
@@ -1544,8 +1547,13 @@ final class SimServer extends SimProcess {
 
     /** The current observation of the running server. */
     Observation probe() {
+        ServerStatus status = new ServerStatus(ServerState.RUNNING, "", instance(), serverId, "1", writable);
+        if (unsupportedVersion) {
+            lastRunning = Observation.ofUnsupportedVersion(status, "Its version is too new.");
+            return lastRunning;
+        }
         Observation observation = new Observation(
-                new ServerStatus(ServerState.RUNNING, "", instance(), serverId, "1", writable),
+                status,
                 new ReplicationStatus(
                         source,
                         dump != null,

@@ -419,6 +419,20 @@ final class MutantCatalog {
                     "return covering(snapshot, sealed, sealed);",
                     "return sealed;"),
             mutant(
+                    Script.HOLDERS_ARE_UPGRADED,
+                    "a server of an unsupported version is reported as running, with an empty position",
+                    LOST_WRITE,
+                    agent("AgentCore"),
+                    "Problem unreadable = server.unreadableReason();",
+                    "Problem unreadable = null;"),
+            mutant(
+                    Script.OUT_OF_SYNC_HOLDER_IS_UPGRADED,
+                    "the acks of an out-of-sync member are forgotten when it restarts",
+                    LOST_WRITE,
+                    master("observed/HighWaterMarks"),
+                    "data = data.awaiting(tracked.mark);",
+                    ""),
+            mutant(
                     Script.PROCESS_PAUSES,
                     "a group that can lose writes does not wait for a paused primary",
                     InvariantChecker.PAUSE_LOSES,
