@@ -137,6 +137,11 @@ class ApiFormatTest {
                     where + " has a smaller range");
             check(!input || before.has("enum") || !now.has("enum"), where + " has become an enumeration");
             subset(before.path("enum"), now.path("enum"), where + " has lost the value ");
+            // hactl is upgraded after the masters, and rejects a response with an unknown value other than a problem
+            // code.
+            if (!input && !where.equals("ProblemCode")) {
+                subset(now.path("enum"), before.path("enum"), where + " has the new value ");
+            }
             if (input) {
                 subset(now.path("required"), before.path("required"), where + " now requires ");
             } else {
