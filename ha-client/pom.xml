@@ -20,6 +20,13 @@
     <dependency><groupId>org.springframework</groupId><artifactId>spring-context</artifactId><scope>provided</scope></dependency>
   </dependencies>
 
+  <build>
+    <resources>
+      <resource><directory>src/main/resources</directory></resource>
+      <resource><directory>..</directory><includes><include>LICENSE</include></includes><targetPath>META-INF</targetPath></resource>
+    </resources>
+  </build>
+
   <profiles>
     <profile>
       <!-- The files for Maven Central; docs/contributing/releasing.md. -->

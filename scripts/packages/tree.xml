@@ -11,6 +11,11 @@
       <source>${project.build.directory}/${project.build.finalName}.jar</source>
       <destName>${package.main}.jar</destName><fileMode>0644</fileMode>
     </file>
+    <file>
+      <!-- Debian's name for the licence, which images that omit documentation keep. -->
+      <source>${maven.multiModuleProjectDirectory}/LICENSE</source>
+      <outputDirectory>docs</outputDirectory><destName>copyright</destName><fileMode>0644</fileMode>
+    </file>
   </files>
   <fileSets>
     <fileSet>

@@ -83,6 +83,7 @@ class PackagesIT {
         assertThat(workDir.resolve("samples").resolve("nginx-between-centres.conf"))
                 .exists();
         assertThat(workDir.resolve("docs").resolve("how-to/install.md")).exists();
+        assertThat(workDir.resolve("docs").resolve("copyright")).content().contains("Apache License");
     }
 
     @Test

@@ -193,7 +193,9 @@ class SignedReleaseIT {
             shell("f=" + base + suffix + "; gpgv --keyring ./public.gpg $f.asc $f;"
                     + " for sum in md5 sha1; do echo \"$(cat $f.$sum)  $f\" | ${sum}sum --check; done");
         }
-        assertThat(shell("jar -tf " + base + "-sources.jar")).contains("org/haarbiter/client/HaDriver.java");
+        assertThat(shell("jar -tf " + base + ".jar")).contains("META-INF/LICENSE");
+        assertThat(shell("jar -tf " + base + "-sources.jar"))
+                .contains("org/haarbiter/client/HaDriver.java", "META-INF/LICENSE");
         assertThat(shell("jar -tf " + base + "-javadoc.jar")).contains("org/haarbiter/client/HaDriver.html");
 
         Path file = directory.resolve(base + ".pom");
