@@ -144,7 +144,7 @@ class SignedReleaseIT {
                 .dropWhile(line -> !line.equals("## Installing from an APT repository"))
                 .dropWhile(line -> !line.startsWith("    "))
                 .takeWhile(line -> line.startsWith("    "))
-                .map(line -> line.replace("https://packages.example/", "http://127.0.0.1:8000/"))
+                .map(line -> line.replace("https://packages.example/VERSION/", "http://127.0.0.1:8000/"))
                 .toList();
         assertThat(documented).hasSize(3);
         String install = documented.get(2);
