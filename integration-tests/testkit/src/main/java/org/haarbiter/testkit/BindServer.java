@@ -28,7 +28,6 @@ public final class BindServer implements AutoCloseable {
     private final String configuration;
     private final String zoneFile;
     private final ChildProcess process;
-    private boolean addressAdded;
 
     private BindServer(
             Path directory, HostPort address, String zone, Host host, String configuration, String zoneFile) {
@@ -56,7 +55,7 @@ public final class BindServer implements AutoCloseable {
      * Creates a primary server.
      *
      * @param directory the directory for all files of the server; it is created
-     * @param address an address of 127.0.0.0/8 and a port; the address is configured on this machine if necessary
+     * @param address an address of one of the host's interfaces, such as 127.0.0.1, because BIND listens on no other
      * @param zone the zone's name, such as {@code ha.test}
      * @param key the key that signs updates and transfers
      * @param secondaries the servers that are notified of each change at once
@@ -109,7 +108,7 @@ public final class BindServer implements AutoCloseable {
                 + "  directory \"" + directory.toAbsolutePath() + "\";\n"
                 + "  listen-on port " + address.port() + " { " + address.host() + "; };\n"
                 + "  listen-on-v6 { none; };\n"
-                + "  pid-file \"named.pid\"; session-keyfile \"session.key\"; lock-file none;\n"
+                + "  pid-file \"named.pid\"; session-keyfile \"session.key\";\n"
                 + "  recursion no; dnssec-validation no; notify-delay 0;\n"
                 + "  notify-rate 1000; startup-notify-rate 1000; serial-query-rate 1000;\n"
                 + "  allow-query { any; };\n"
@@ -144,26 +143,7 @@ public final class BindServer implements AutoCloseable {
         if (!zoneFile.isEmpty() && !Files.exists(directory.resolve("zone.db"))) {
             Files.writeString(directory.resolve("zone.db"), zoneFile, StandardCharsets.UTF_8);
         }
-        configureAddress();
         process.start();
-    }
-
-    /**
-     * Adds the server's address to the loopback interface if necessary. BIND listens only on configured interface
-     * addresses, and by default 127.0.0.1 is the only one in 127.0.0.0/8.
-     */
-    private void configureAddress() throws IOException {
-        if (!host.ownsLoopback()
-                || !address.host().startsWith("127.")
-                || address.host().equals("127.0.0.1")) {
-            return;
-        }
-        String ip = ServerBinaries.onPath("ip").toString();
-        String addresses = Shell.run(List.of(ip, "-o", "-4", "addr", "show", "dev", "lo"), "");
-        if (!addresses.contains(" " + address.host() + "/")) {
-            Shell.run(List.of(ip, "addr", "add", address.host() + "/32", "dev", "lo"), "");
-            addressAdded = true;
-        }
     }
 
     /** Waits until the server serves the zone. On timeout, throws with the tail of the server's log. */
@@ -235,15 +215,9 @@ public final class BindServer implements AutoCloseable {
         process.kill9();
     }
 
-    /** Kills the server, waits for it to exit, and removes the loopback address that was added for it. */
+    /** Kills the server and waits for it to exit. */
     @Override
     public void close() throws IOException {
         process.close();
-        if (addressAdded) {
-            addressAdded = false;
-            Shell.run(
-                    List.of(ServerBinaries.onPath("ip").toString(), "addr", "del", address.host() + "/32", "dev", "lo"),
-                    "");
         }
-    }
 }

@@ -18,12 +18,6 @@ public interface Host {
     /** Runs {@code task} in this host's network namespace and returns its result. */
     <T> T call(Callable<T> task) throws Exception;
 
-    /**
-     * True if a 127.x address must be added to the loopback interface before a server that enumerates interface
-     * addresses can listen on it.
-     */
-    boolean ownsLoopback();
-
     /** The local machine, without a separate network namespace. */
     static Host local() {
         return new Host() {
@@ -46,10 +40,7 @@ public interface Host {
                 return task.call();
             }
 
-            @Override
-            public boolean ownsLoopback() {
-                return true;
-            }
+            
         };
     }
 }

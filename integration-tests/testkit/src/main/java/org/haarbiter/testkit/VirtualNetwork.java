@@ -132,10 +132,7 @@ public final class VirtualNetwork implements AutoCloseable {
             }
         }
 
-        @Override
-        public boolean ownsLoopback() {
-            return false;
-        }
+        
 
         @Override
         public String toString() {

@@ -556,10 +556,7 @@ class HostNamesIT {
                 return node.call(task);
             }
 
-            @Override
-            public boolean ownsLoopback() {
-                return false;
-            }
+            
         };
     }
 

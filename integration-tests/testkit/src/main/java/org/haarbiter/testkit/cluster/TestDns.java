@@ -29,7 +29,7 @@ public final class TestDns {
         this.keyFile = spec.workDir().resolve("zone-key.yaml");
         WorkDirectories.writeSecret(keyFile, "user: " + key.name() + "\npassword: \"" + key.secret() + "\"\n");
         Path directory = spec.workDir().resolve("dns");
-        HostPort address = new HostPort(topology.address(topology.dnsHostName(), "127.0.1.53"), PORT);
+        HostPort address = new HostPort(topology.address(topology.dnsHostName(), "127.0.0.1"), PORT);
         Host host = topology.host(topology.dnsHostName());
         this.server = spec.embeddedDns()
                 ? BindServer.secondary(directory, address, TestCluster.ZONE, key, embeddedServers(), host)
