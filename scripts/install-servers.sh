@@ -2,7 +2,7 @@
 # Installs the servers for the demo, the benchmarks and the integration tests: MySQL, MariaDB, Redis, Elasticsearch, RocketMQ, BIND, Knot DNS,
 # PowerDNS, HAProxy, nginx, Prometheus, Alertmanager, non-Java clients and a few tools for the testkit. Idempotent: installed servers need no network.
 #
-#   scripts/install-servers.sh [mysql] [mysql-8] [mariadb] [mariadb-newest] [postgresql] [redis] [redis-newest] [elasticsearch] [opensearch] [java-21] [rocketmq] [middleware] [dba-tools] [bind] [knot] [powerdns] [haproxy] [nginx] [keepalived] [consul] [prometheus] [browser] [systemd] [ansible] [clients] [node] [rumur] [containers] [faketime] [dnsperf] [mha]   (default: all but the last four)
+#   scripts/install-servers.sh [NAME]...
 #
 # Existing servers are used: a server named by HA_MYSQLD, HA_MARIADBD, HA_REDIS_SERVER, HA_NAMED, HA_KNOTD, HA_PDNS_SERVER or HA_HAPROXY, or found
 # on PATH, when it is new enough (MySQL 8.0.27, MariaDB 10.11, Redis 7.0, Knot 3.0, PowerDNS 4.3, HAProxy 2.4), and the Elasticsearch 8.0 or newer in the directory HA_ELASTICSEARCH.
@@ -150,8 +150,14 @@ apt_install() {
     as_root apt-get update -qq || fail "apt-get update failed. Check the machine's network and /etc/apt, then run this script again."
     lists_are_fresh=yes
   fi
-  forbid_services
-  as_root env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "$@" >/dev/null ||
+  local apt=(apt-get)
+  if [ "$(id -u)" -eq 0 ] || sudo --list env >/dev/null; then
+    forbid_services
+    apt=(env DEBIAN_FRONTEND=noninteractive apt-get)
+  else
+    say "sudo allows only apt-get, so Debian may start the services of $*. Nothing here uses them."
+  fi
+  as_root "${apt[@]}" install -y -qq --no-install-recommends "$@" </dev/null >/dev/null ||
     fail "apt-get install $* failed. Run 'apt-get install $*' to see why, then run this script again."
   restore_services
 }
@@ -183,12 +189,11 @@ unpack_from_debian() {
   say "$name: unpacking it into $servers_dir/$2 (about 10 s)"
   mkdir -p "$servers_dir"
   building=$servers_dir/$2.building
-  as_root rm -rf "$building"
+  rm -rf "$building"
   # Check-Valid-Until: the release file of unstable is valid for a week only, a mirror's copy may be older.
-  as_root mmdebstrap --quiet --variant=extract --aptopt='Acquire::Check-Valid-Until "false"' \
+  mmdebstrap --quiet --mode=chrootless --variant=extract --aptopt='Acquire::Check-Valid-Until "false"' \
     --include="$4" "$3" "$building" ${mirror:+"deb [signed-by=$keyring] $mirror $3 main"} ||
     fail "mmdebstrap could not download $name. Check the network and HA_DEBIAN_MIRROR, or set $(variable_of "$name") to an installed one$(needed "$name")."
-  as_root chown -R "$(id -u):$(id -g)" "$building"
   loader=$(cd "$building" && find usr/lib usr/lib64 -maxdepth 1 -name 'ld-linux-*.so.*' 2>/dev/null | head -n 1)
   [ -n "$loader" ] || fail "no dynamic loader in $building: the unpacked $name cannot run. Set $(variable_of "$name") to an installed one."
   mkdir -p "$building/bin"
@@ -476,7 +481,22 @@ install_keepalived() {
 # The model checker, which generates C.
 install_rumur() {
   on_path rumur >/dev/null || apt_install rumur
+  install_cc
+}
+
+# For the models, and for the library that delays flushes.
+install_cc() {
   on_path cc >/dev/null && [ -e /usr/include/stdio.h ] || apt_install gcc libc6-dev
+}
+
+install_sysbench() {
+  on_path sysbench >/dev/null || apt_install sysbench
+}
+
+# Java 17 on Debian 12, and Java 21 on Debian 13 and Ubuntu 24.04.
+install_build_tools() {
+  command -v javac >/dev/null || apt_install default-jdk-headless
+  command -v mvn >/dev/null || apt_install maven
 }
 
 # Four programs in two packages: Prometheus, promtool, Alertmanager and amtool.
@@ -539,11 +559,11 @@ install_clients() {
 }
 
 # root_file_system NAME SUITE PACKAGE,...: creates $servers_dir/images/NAME.tar. As in the official images, the servers' directories
-# belong to user 999, and the image of plain Debian has none of them.
+# belong to user 999, and the images of plain Debian have none of them.
 root_file_system() {
   local archive=$servers_dir/images/$1.tar mirror
   local directories='cd "$1" && rm -rf var/lib/mysql && install -d -o 999 -g 999 var/lib/mysql data && install -d -o 65534 prometheus'
-  [ "$1" != debian ] || directories=true
+  [[ $1 != debian* ]] || directories=true
   [ ! -e "$archive" ] || return 0
   need_mmdebstrap
   say "containers: creating $archive (up to a minute)"
@@ -556,14 +576,25 @@ root_file_system() {
   as_root mv "$archive.building" "$archive"
 }
 
-install_containers() {
-  local prefix=$servers_dir/docker-compose mirror
+need_docker() {
   if ! docker info >/dev/null 2>&1 && ! on_path dockerd >/dev/null; then
     apt_install docker.io iptables
     # The service would change the firewall at the next boot. The tests start their own engine.
     ! on_path systemctl >/dev/null || as_root systemctl --quiet disable docker.service docker.socket containerd.service
   fi
   on_path docker >/dev/null || apt_install docker-cli
+}
+
+# Machines that have only what the README asks for.
+install_fresh_machines() {
+  need_docker
+  root_file_system debian-12 bookworm openjdk-17-jdk-headless,maven,sudo
+  root_file_system debian-13 trixie openjdk-21-jdk-headless,maven,sudo
+}
+
+install_containers() {
+  local prefix=$servers_dir/docker-compose mirror
+  need_docker
   if ! docker compose version >/dev/null 2>&1 && [ ! -d "$prefix/config" ]; then
     # Debian 12 has only version 1. The program is written in Go, so that of the next release runs here too.
     need_mmdebstrap
@@ -623,20 +654,23 @@ install_tools() {
   [ ${#missing[@]} -eq 0 ] || apt_install "${missing[@]}"
 }
 
+by_default=(mysql mysql-8 mariadb mariadb-newest postgresql redis redis-newest elasticsearch opensearch java-21 rocketmq middleware dba-tools
+  bind knot powerdns haproxy nginx keepalived consul prometheus browser systemd ansible clients node rumur cc sysbench)
+on_request=(build-tools containers fresh-machines faketime mha)
+
 if [ "${1:-}" = -h ] || [ "${1:-}" = --help ]; then
   sed -n '2,/^set /s/^# \{0,1\}//p' "${BASH_SOURCE[0]}"
+  printf '\nInstalled by default: %s\nOnly if named: %s\n' "${by_default[*]}" "${on_request[*]}"
   exit 0
 fi
 
 trap restore_services EXIT
 
 [ "$(uname -s)" = Linux ] || fail "this is $(uname -s); the servers require Linux."
-[ $# -gt 0 ] || set -- mysql mysql-8 mariadb mariadb-newest postgresql redis redis-newest elasticsearch opensearch java-21 rocketmq middleware dba-tools bind knot powerdns haproxy nginx keepalived consul prometheus browser systemd ansible clients node rumur
+[ $# -gt 0 ] || set -- "${by_default[@]}"
 for what in "$@"; do
-  case $what in
-    mysql | mysql-8 | mariadb | mariadb-newest | postgresql | redis | redis-newest | elasticsearch | opensearch | java-21 | rocketmq | middleware | dba-tools | bind | knot | powerdns | haproxy | nginx | keepalived | consul | prometheus | browser | systemd | ansible | clients | node | rumur | containers | faketime | dnsperf | mha) ;;
-    *) fail "unknown server '$what' (must be mysql, mysql-8, mariadb, mariadb-newest, postgresql, redis, redis-newest, elasticsearch, opensearch, java-21, rocketmq, middleware, dba-tools, bind, knot, powerdns, haproxy, nginx, keepalived, consul, prometheus, browser, systemd, ansible, clients, node, rumur, containers, faketime, dnsperf or mha)." ;;
-  esac
+  [[ $what != *' '* && " ${by_default[*]} ${on_request[*]} " == *" $what "* ]] ||
+    fail "unknown server '$what' (must be one of ${by_default[*]} ${on_request[*]})."
 done
 for what in "$@"; do
   "install_${what//-/_}"

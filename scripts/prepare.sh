@@ -10,20 +10,7 @@ die() {
 
 # need_build_tools: requires Java 17 and Maven 3.8 or newer, and installs them if they are missing.
 need_build_tools() {
-  local missing=()
-  command -v javac >/dev/null || missing+=(openjdk-17-jdk-headless)
-  command -v mvn >/dev/null || missing+=(maven)
-  if [ "${#missing[@]}" -gt 0 ]; then
-    say "installing ${missing[*]}"
-    local root=()
-    if [ "$(id -u)" -ne 0 ]; then
-      command -v sudo >/dev/null || die "${missing[*]} must be installed, which needs root or sudo: run 'apt-get install ${missing[*]}' as root, then run this script again"
-      root=(sudo)
-    fi
-    "${root[@]}" apt-get update -q >/dev/null &&
-      "${root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -yq --no-install-recommends "${missing[@]}" >/dev/null ||
-      die "cannot install ${missing[*]}: install JDK 17 and Maven 3.8 manually, then run this script again"
-  fi
+  command -v javac >/dev/null && command -v mvn >/dev/null || "$home/scripts/install-servers.sh" build-tools >&2
   local version
   version=$(javac -version 2>&1 | sed -n 's/^javac \([0-9]*\).*/\1/p')
   [ "${version:-0}" -ge 17 ] || die "javac must be version 17 or newer, got ${version:-unknown}: install JDK 17, and point JAVA_HOME and PATH to it"
