@@ -76,3 +76,11 @@ prepare_containers() {
   export HA_IMAGE_PREFIX=ha-test/ TESTCONTAINERS_RYUK_DISABLED=true TESTCONTAINERS_CHECKS_DISABLE=true TESTCONTAINERS_HOST_OVERRIDE=127.0.0.1
   "$home/scripts/build-images.sh"
 }
+
+# prepare_fresh_machines: as prepare_containers, with the images of fresh-machine.sh.
+prepare_fresh_machines() {
+  "$home/scripts/install-servers.sh" fresh-machines
+  start_engine || return 0
+  stand_in HA_DEBIAN_12_IMAGE debian-12 debian-12
+  stand_in HA_DEBIAN_13_IMAGE debian-13 debian-13
+}
