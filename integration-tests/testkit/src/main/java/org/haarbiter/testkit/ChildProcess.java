@@ -164,6 +164,10 @@ public final class ChildProcess implements AutoCloseable {
                 .redirectErrorStream(true)
                 .redirectOutput(ProcessBuilder.Redirect.appendTo(log.toFile()))
                 .redirectInput(ProcessBuilder.Redirect.from(new File("/dev/null")));
+        String preload = FlushDelay.CONFIGURED.preload();
+        if (!preload.isEmpty()) {
+            builder.environment().merge("LD_PRELOAD", preload, (inherited, added) -> inherited + ":" + added);
+        }
         if (supervision != null) {
             // Tells mysqld that a supervisor will restart it.
             builder.environment()

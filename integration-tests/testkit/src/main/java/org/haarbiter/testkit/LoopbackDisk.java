@@ -1,14 +1,19 @@
 package org.haarbiter.testkit;
 
+import com.sun.jna.LastErrorException;
+import com.sun.jna.Library;
+import com.sun.jna.Native;
+import com.sun.jna.NativeLong;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.util.List;
 
 /**
- * An ext4 loopback file system mounted at a directory, for injecting full, failed, hung and slow disks in
- * isolation. The directory's contents are copied to the disk on mount and copied back on close. Requires root and loop
+ * An ext4 loopback file system mounted at a directory, for injecting full, failed, hung and slow disks and
+ * power losses. The directory's contents are copied to the disk on mount and copied back on close. Requires root and loop
  * devices. Not thread-safe.
  */
 public final class LoopbackDisk implements AutoCloseable {
@@ -18,6 +23,21 @@ public final class LoopbackDisk implements AutoCloseable {
 
     private static final long MAX_FILLER_BYTES = 16L << 20;
     private static final int FREEZES_PER_SECOND = 5;
+
+    /** EXT4_IOC_SHUTDOWN and EXT4_GOING_FLAGS_NOLOGFLUSH in the kernel's uapi/linux/ext4.h. */
+    private static final long SHUTDOWN_REQUEST = 0x8004587DL;
+
+    private static final int WITHOUT_FLUSH = 2;
+
+    private interface LibC extends Library {
+        LibC INSTANCE = Native.load("c", LibC.class);
+
+        int open(String path, int flags) throws LastErrorException;
+
+        int ioctl(int descriptor, NativeLong request, int[] argument) throws LastErrorException;
+
+        int close(int descriptor);
+    }
 
     private final Path directory;
     private final Path image;
@@ -51,21 +71,68 @@ public final class LoopbackDisk implements AutoCloseable {
                             "-F",
                             "-m",
                             "0",
-                            "-O",
-                            "^has_journal",
+                            "-b",
+                            "4096",
+                            "-i",
+                            "65536",
+                            "-J",
+                            "size=" + Math.max(4, Math.min(32, megabytes / 64)),
                             disk.image.toString()),
                     "");
             Files.move(disk.directory, disk.backup);
             Files.createDirectory(disk.directory);
-            Shell.run(List.of("mount", "-o", "loop", disk.image.toString(), disk.directory.toString()), "");
+            disk.mount();
             Files.delete(disk.directory.resolve("lost+found"));
             Shell.run(List.of("cp", "-a", disk.backup + "/.", disk.directory.toString()), "");
+            disk.sync();
         } catch (IOException e) {
             disk.removeQuietly();
             Runtime.getRuntime().removeShutdownHook(disk.cleaner);
             throw e;
         }
         return disk;
+    }
+
+    private void mount() throws IOException {
+        // With discard, deleted files free their space in the image, which is usually in memory.
+        Shell.run(List.of("mount", "-o", "loop,discard,noinit_itable", image.toString(), directory.toString()), "");
+    }
+
+    /** Makes everything durable that has been written so far. */
+    public void sync() throws IOException {
+        Shell.run(List.of("sync", "--file-system", directory.toString()), "");
+    }
+
+    /** Discards whatever has not been flushed or written back. All access fails until {@link #powerOn}. */
+    public void powerOff() throws IOException {
+        if (failed) {
+            return;
+        }
+        try {
+            int descriptor = LibC.INSTANCE.open(directory.toString(), 0);
+            try {
+                LibC.INSTANCE.ioctl(descriptor, new NativeLong(SHUTDOWN_REQUEST, true), new int[] {WITHOUT_FLUSH});
+            } finally {
+                LibC.INSTANCE.close(descriptor);
+            }
+        } catch (LastErrorException e) {
+            throw new IOException("The disk at " + directory + " cannot be powered off: " + e.getMessage(), e);
+        }
+        failed = true;
+    }
+
+    /** Mounts the disk again after {@link #powerOff}, which replays the file system's journal. */
+    public void powerOn() throws IOException {
+        Shell.run(List.of("umount", "-l", directory.toString()), "");
+        // Each process that "ip netns exec" has started has a copy of the mount, until the mount point is deleted.
+        Files.delete(directory);
+        Files.createDirectory(directory);
+        // An exiting process may still hold the old file system. With the same image, mount would return that one.
+        Path copy = sibling("disk.new");
+        Shell.run(List.of("cp", "--sparse=always", image.toString(), copy.toString()), "");
+        Files.move(copy, image, StandardCopyOption.REPLACE_EXISTING);
+        mount();
+        failed = false;
     }
 
     /** Fills all remaining space, using {@code fallocate} to avoid a large write that would stall other writers. */

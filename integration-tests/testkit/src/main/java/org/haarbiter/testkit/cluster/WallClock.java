@@ -5,6 +5,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.List;
+import org.haarbiter.testkit.FlushDelay;
 import org.haarbiter.testkit.ServerBinaries;
 
 /** An adjustable wall clock for one process, based on libfaketime. The monotonic clock is not affected. */
@@ -18,9 +19,9 @@ final class WallClock {
     }
 
     /** The environment variables that the process needs for this clock. */
-    List<String> environment() {
+    List<String> environment() throws IOException {
         return List.of(
-                "LD_PRELOAD=" + ServerBinaries.faketime(),
+                "LD_PRELOAD=" + ServerBinaries.faketime() + ":" + FlushDelay.CONFIGURED.preload(),
                 "FAKETIME_TIMESTAMP_FILE=" + file,
                 "FAKETIME_NO_CACHE=1",
                 "FAKETIME_DONT_FAKE_MONOTONIC=1",
