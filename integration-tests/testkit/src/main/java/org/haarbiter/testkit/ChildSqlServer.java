@@ -1,12 +1,15 @@
 package org.haarbiter.testkit;
 
 import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.sql.Connection;
 import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.sql.Statement;
 import java.util.List;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /** The base class of MySQL and MariaDB servers. Provides the location of their tools, and JDBC access. */
@@ -25,6 +28,18 @@ abstract class ChildSqlServer extends ChildServer implements SqlServer {
     ChildSqlServer(ServerSpec spec, Path program) {
         super(spec, List.of(program.toString(), "--defaults-file=" + configuration(spec)), RESTART_EXIT_CODE);
         this.program = program;
+    }
+
+    /** What adoption sets: the settings of a sample in {@code conf}, one on each line. */
+    static String sampleSettings(String file) {
+        try {
+            return Files.readAllLines(Checkout.root().resolve("conf").resolve(file)).stream()
+                    .filter(line -> line.matches("\\w.*"))
+                    .map(line -> line.replaceFirst("^loose_", "") + "\n")
+                    .collect(Collectors.joining());
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
     }
 
     /** The lines that end both engines' configuration: identity, address, files, and the test's own settings. */
@@ -63,11 +78,6 @@ abstract class ChildSqlServer extends ChildServer implements SqlServer {
     @Override
     public int serverId() {
         return spec().serverId() + generation * IDS_PER_GENERATION;
-    }
-
-    @Override
-    public int adminPort() {
-        return spec().adminPort();
     }
 
     @Override

@@ -6,7 +6,7 @@ import java.time.Duration;
 import org.haarbiter.common.model.HostPort;
 
 /**
- * A real database server. As the arbiter requires, it always starts fenced, even after a kill: it is read-only and does
+ * A real database server. Unless it has {@link BaseSettings#STOCK}, it starts fenced, even after a kill: it is read-only and does
  * not replicate. Thread-safe.
  */
 public interface DatabaseServer extends AutoCloseable {

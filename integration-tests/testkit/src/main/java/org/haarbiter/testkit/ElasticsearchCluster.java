@@ -90,10 +90,10 @@ public final class ElasticsearchCluster implements DatabaseServer {
             specs.add(new ServerSpec(
                     spec.name() + "-" + (i + 1),
                     new HostPort(spec.address().host(), spec.address().port() + i),
-                    spec.adminPort(),
                     spec.serverId(),
                     spec.directory(),
                     spec.host(),
+                    spec.base(),
                     spec.settings()));
         }
         return specs;

@@ -5,7 +5,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 
-/** A MariaDB server (10.11 or newer) in GTID strict mode, configured to start fenced. */
+/** A MariaDB server (10.11 or newer) with GTIDs and row-based binary logging. */
 public final class MariadbServer extends ChildSqlServer {
 
     /**
@@ -27,6 +27,20 @@ public final class MariadbServer extends ChildSqlServer {
                     + "CREATE TABLE app.writes (id BIGINT NOT NULL PRIMARY KEY) ENGINE=InnoDB;\n"
                     + TestAccount.APPLICATION.createUserSql()
                     + "GRANT ALL ON app.* TO 'app'@'%';\n";
+
+    /** MySQL's defaults, so that the controls of both engines are equally durable. */
+    private static final String REPLICATION_SETTINGS = """
+            binlog_format=ROW
+            log_slave_updates=ON
+            sync_binlog=1
+            rpl_semi_sync_master_wait_point=AFTER_SYNC
+            """;
+
+    private static final String COMPACT_SETTINGS = """
+            max_connections=200
+            innodb_buffer_pool_size=32M
+            innodb_log_file_size=64M
+            """;
 
     private final ServerBinaries.Program program;
 
@@ -50,31 +64,11 @@ public final class MariadbServer extends ChildSqlServer {
                 skip_ssl
                 log_bin=binlog
                 relay_log=relay
-                binlog_format=ROW
-                log_slave_updates=ON
-                gtid_strict_mode=ON
-                gtid_domain_id=0
-                sync_binlog=1
-                innodb_flush_log_at_trx_commit=3
-                read_only=ON
-                skip_slave_start=ON
-                rpl_semi_sync_master_enabled=OFF
-                rpl_semi_sync_slave_enabled=OFF
-                rpl_semi_sync_master_timeout=4294967295
-                rpl_semi_sync_master_wait_no_slave=ON
-                rpl_semi_sync_master_wait_point=AFTER_SYNC
-                init_rpl_role=SLAVE
-                relay_log_recovery=OFF
-                sync_relay_log=1
-                slave_net_timeout=4
-                event_scheduler=OFF
-                extra_max_connections=10
-                max_connections=200
-                innodb_buffer_pool_size=32M
-                innodb_log_file_size=64M
-                performance_schema=OFF
                 """);
-        text.append("extra_port=").append(adminPort()).append('\n');
+        text.append(spec().base() == BaseSettings.STOCK ? REPLICATION_SETTINGS : sampleSettings("mariadb-fenced.cnf"));
+        if (spec().base() == BaseSettings.COMPACT) {
+            text.append(COMPACT_SETTINGS);
+        }
         // Each server needs its own tmpdir: on startup MariaDB deletes all temporary tables there, including those of
         // other servers.
         text.append("tmpdir=").append(dataDir().getParent()).append('\n');

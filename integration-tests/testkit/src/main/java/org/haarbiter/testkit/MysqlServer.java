@@ -6,7 +6,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 
-/** A MySQL server (8.0.27 or newer) with GTIDs and row-based binary logging, configured to start fenced. */
+/** A MySQL server (8.0.27 or newer) with GTIDs and row-based binary logging. */
 public final class MysqlServer extends ChildSqlServer {
 
     /**
@@ -66,6 +66,13 @@ public final class MysqlServer extends ChildSqlServer {
             "error_size",
             "session_connect_attrs_size");
 
+    private static final String REPLICATION_SETTINGS = """
+            gtid_mode=ON
+            enforce_gtid_consistency=ON
+            plugin_load_add=semisync_source.so
+            plugin_load_add=semisync_replica.so
+            """;
+
     private ServerBinaries.Program program;
     private boolean legacyPlugins;
 
@@ -99,39 +106,28 @@ public final class MysqlServer extends ChildSqlServer {
 
     @Override
     String configuration() {
-        StringBuilder text = new StringBuilder("""
+        String settings = """
                 [mysqld]
                 user=root
                 mysqlx=OFF
-                create_admin_listener_thread=ON
                 skip_name_resolve=ON
                 secure_file_priv=NULL
                 log_bin=binlog
                 relay_log=relay
-                gtid_mode=ON
-                enforce_gtid_consistency=ON
-                log_replica_updates=ON
-                sync_binlog=1
-                innodb_flush_log_at_trx_commit=1
-                read_only=ON
-                super_read_only=ON
-                offline_mode=ON
-                skip_replica_start=ON
-                plugin_load_add=semisync_source.so
-                plugin_load_add=semisync_replica.so
-                plugin_load_add=mysql_clone.so
-                rpl_semi_sync_source_enabled=OFF
-                rpl_semi_sync_replica_enabled=OFF
-                rpl_semi_sync_source_timeout=4294967295
-                rpl_semi_sync_source_wait_no_replica=ON
-                rpl_semi_sync_source_wait_point=AFTER_SYNC
-                rpl_semi_sync_source_wait_for_replica_count=1
-                relay_log_recovery=OFF
-                sync_relay_log=1
-                relay_log_purge=ON
-                replica_net_timeout=4
-                replica_parallel_workers=32
-                binlog_group_commit_sync_delay=1000
+                """;
+        settings += spec().base() == BaseSettings.STOCK ? REPLICATION_SETTINGS : sampleSettings("mysql-fenced.cnf");
+        if (spec().base() == BaseSettings.COMPACT) {
+            settings += compactSettings();
+        }
+        if (legacyPlugins) {
+            settings = settings.replace("sync_source", "sync_master")
+                    .replaceAll("(sync|wait_no|wait_for)_replica", "$1_slave");
+        }
+        return settings + commonConfiguration();
+    }
+
+    private static String compactSettings() {
+        StringBuilder text = new StringBuilder("""
                 innodb_log_writer_threads=OFF
                 innodb_sync_spin_loops=0
                 innodb_redo_log_capacity=64M
@@ -149,14 +145,7 @@ public final class MysqlServer extends ChildSqlServer {
         for (String size : ZEROED_SIZES) {
             text.append("performance_schema_").append(size).append("=0\n");
         }
-        text.append("admin_address=").append(address().host()).append('\n');
-        text.append("admin_port=").append(adminPort()).append('\n');
-        String settings = text.toString();
-        if (legacyPlugins) {
-            settings = settings.replace("sync_source", "sync_master")
-                    .replaceAll("(sync|wait_no|wait_for)_replica", "$1_slave");
-        }
-        return settings + commonConfiguration();
+        return text.toString();
     }
 
     @Override
@@ -185,7 +174,10 @@ public final class MysqlServer extends ChildSqlServer {
                             "--log-error=" + log),
                     "");
         } catch (IOException e) {
-            throw new IOException("MySQL couldn't initialize a data directory:\n" + ChildProcess.tail(log), e);
+            throw new IOException(
+                    "MySQL couldn't initialize a data directory:\n"
+                            + (Files.exists(log) ? ChildProcess.tail(log) : e.getMessage()),
+                    e);
         }
         // Each copy of the template must generate its own server_uuid.
         Files.delete(dataDir.resolve("auto.cnf"));

@@ -12,8 +12,8 @@ import redis.clients.jedis.Jedis;
 import redis.clients.jedis.exceptions.JedisException;
 
 /**
- * A Redis (7.0 or newer) or Valkey server. Outside a Redis Cluster it starts fenced, as a replica of an unreachable address.
- * Persistence is off unless the spec's settings enable it, and authentication is required.
+ * A Redis (7.0 or newer) or Valkey server. Outside a Redis Cluster, its fence at the start is to replicate from an
+ * unreachable address. Authentication is required.
  */
 public final class RedisServer extends ChildServer {
 
@@ -36,6 +36,15 @@ public final class RedisServer extends ChildServer {
      */
     public static final String DEFAULT_USER_ACL = "user default off ~* &* +@all";
 
+    private static final String COMPACT_SETTINGS = """
+            repl-diskless-sync-delay 0
+            repl-timeout 5
+            repl-backlog-size 64mb
+            min-replicas-max-lag 2
+            save ""
+            appendonly no
+            """;
+
     private static final int CONNECT_TIMEOUT_MILLIS = 2_000;
     private static final int RESPONSE_TIMEOUT_MILLIS = 10_000;
 
@@ -51,20 +60,13 @@ public final class RedisServer extends ChildServer {
 
     @Override
     String configuration() {
-        StringBuilder text = new StringBuilder("""
-                daemonize no
-                protected-mode no
-                repl-diskless-sync-delay 0
-                repl-ping-replica-period 1
-                repl-timeout 5
-                repl-backlog-size 64mb
-                repl-backlog-ttl 0
-                min-replicas-max-lag 2
-                save ""
-                appendonly no
-                """);
+        StringBuilder text = new StringBuilder("daemonize no\nprotected-mode no\n");
         boolean clustered = spec().settings().contains("cluster-enabled yes");
-        text.append(clustered ? "" : "replicaof 127.0.0.1 1\n");
+        if (spec().base() != BaseSettings.STOCK) {
+            text.append("repl-ping-replica-period 1\nrepl-backlog-ttl 0\n");
+            text.append(spec().base() == BaseSettings.COMPACT ? COMPACT_SETTINGS : "repl-backlog-size 16mb\n");
+            text.append(clustered ? "" : "replicaof 127.0.0.1 1\n");
+        }
         text.append("bind ").append(address().host()).append('\n');
         text.append("port ").append(address().port()).append('\n');
         // Otherwise the primary, and through it the Sentinels, would list all replicas on one machine under the same

@@ -9,37 +9,42 @@ import org.haarbiter.common.model.HostPort;
  *
  * @param name the name used in messages and file names; unique in the work directory
  * @param address the address to which clients connect; in 127.0.0.0/8
- * @param adminPort the administrative port on the same address, which stays usable when the connection limit is reached
  * @param serverId the replication server ID; unique in the group
  * @param workDir the work directory. All files of the server go into {@code workDir/name}, which is created
  * @param host the host on which the server runs
+ * @param base the settings that {@code settings} override
  * @param settings additional configuration lines, such as {@code max_connections=50}
  */
 public record ServerSpec(
-        String name, HostPort address, int adminPort, int serverId, Path workDir, Host host, List<String> settings) {
-
+        String name,
+        HostPort address,
+        int serverId,
+        Path workDir,
+        Host host,
+        BaseSettings base,
+        List<String> settings) {
     public ServerSpec {
         settings = List.copyOf(settings);
     }
 
-    /**
-     * Creates a spec for a local server. The admin port is the client port plus 10,000, or minus 10,000 if that would
-     * be out of range.
-     */
+    /** Creates a spec for a local server with {@link BaseSettings#COMPACT}. */
     public static ServerSpec of(String name, HostPort address, int serverId, Path workDir) {
-        int port = address.port();
-        int adminPort = port <= 55_535 ? port + 10_000 : port - 10_000;
-        return new ServerSpec(name, address, adminPort, serverId, workDir, Host.local(), List.of());
+        return new ServerSpec(name, address, serverId, workDir, Host.local(), BaseSettings.COMPACT, List.of());
     }
 
     /** Returns a copy with the given host. */
     public ServerSpec withHost(Host newHost) {
-        return new ServerSpec(name, address, adminPort, serverId, workDir, newHost, settings);
+        return new ServerSpec(name, address, serverId, workDir, newHost, base, settings);
+    }
+
+    /** Returns a copy with the given base settings. */
+    public ServerSpec withBase(BaseSettings newBase) {
+        return new ServerSpec(name, address, serverId, workDir, host, newBase, settings);
     }
 
     /** Returns a copy with the additional configuration lines replaced. */
     public ServerSpec withSettings(List<String> lines) {
-        return new ServerSpec(name, address, adminPort, serverId, workDir, host, lines);
+        return new ServerSpec(name, address, serverId, workDir, host, base, lines);
     }
 
     Path directory() {

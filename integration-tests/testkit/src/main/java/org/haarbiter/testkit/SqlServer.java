@@ -5,14 +5,11 @@ import java.nio.file.Path;
 import java.sql.Connection;
 import java.sql.SQLException;
 
-/** A real MySQL or MariaDB server. It always starts read-only, with replication stopped and semi-sync disabled. */
+/** A real MySQL or MariaDB server. Unless it has {@link BaseSettings#STOCK}, it starts read-only, with replication stopped and semi-sync disabled. */
 public interface SqlServer extends DatabaseServer {
 
     /** The replication server ID. */
     int serverId();
-
-    /** The port for administration, on the same address. */
-    int adminPort();
 
     /** The directory of the server's command-line tools, such as {@code mysqlbinlog}. */
     Path toolsDir();

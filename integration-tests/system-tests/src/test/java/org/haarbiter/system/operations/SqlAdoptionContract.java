@@ -54,7 +54,7 @@ abstract class SqlAdoptionContract {
     private static final Pattern PREPARED =
             Pattern.compile("(binlog_format|log_\\w+_updates|gtid_|enforce_gtid|sync_|innodb_flush|"
                     + "(super_)?read_only|offline_mode|skip_\\w+_start|rpl_semi|init_rpl|\\w+_net_timeout|event_sch|plugin_load|"
-                    + "skip_ssl|replica_parallel|performance_schema_(error_size|instrument)).*");
+                    + "skip_ssl|max_relay_log_size|performance_schema_(error_size|instrument)).*");
 
     private static final Pattern POSITION = Pattern.compile("gtid_(.*_pos|binlog_state|executed|purged|owned)");
     private static final Pattern CHANNEL_OPTION = Pattern.compile(

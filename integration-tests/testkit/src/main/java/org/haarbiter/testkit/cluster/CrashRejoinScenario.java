@@ -97,7 +97,7 @@ public final class CrashRejoinScenario implements AutoCloseable {
                         TestClusterSpec.LONG_LEASE_PROFILE,
                         "lossless",
                         "failover-cooldown: {initial-millis: 0}\n"),
-                spec -> new MysqlServer(spec.withSettings(List.of("replica_parallel_workers=4")), mysql));
+                spec -> new MysqlServer(spec, mysql));
         try {
             cluster.awaitSteady(TIMEOUT).executeAsRoot(CrashWorkload.SCHEMA);
         } catch (SQLException | RuntimeException e) {
