@@ -11,6 +11,7 @@ import java.nio.file.StandardCopyOption;
 import java.security.Security;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.EnumMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -147,20 +148,14 @@ public final class ApplicationsBench implements Callable<Integer> {
         if (tuned) {
             Security.setProperty("networkaddress.cache.ttl", "1");
         }
-        TestClusterSpec spec = new TestClusterSpec(
-                engine,
-                MEMBERS,
-                WorkDirectories.createTemporary("ha-arbiter-bench-"),
-                TestClusterSpec.Layout.VIRTUAL_IP,
-                3,
-                "normal",
-                "lossless",
-                "",
-                1,
-                false,
-                List.of(HOST),
-                List.of("north", "north", "north"),
-                true);
+        TestClusterSpec spec = TestClusterSpec.withProductDefaults(
+                        engine,
+                        Collections.nCopies(MEMBERS, "north"),
+                        WorkDirectories.createTemporary("ha-arbiter-bench-"),
+                        "")
+                .withLayout(TestClusterSpec.Layout.VIRTUAL_IP)
+                .withExtraHosts(List.of(HOST))
+                .withDisks(faults.contains(Fault.POWER_LOSS));
         try (TestCluster opened = TestCluster.open(spec)) {
             cluster = opened;
             host = cluster.topology().node(HOST);

@@ -18,6 +18,7 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.ToDoubleFunction;
 import org.haarbiter.common.settings.Timing;
 import org.haarbiter.demo.Demo;
+import org.haarbiter.testkit.BaseSettings;
 import org.haarbiter.testkit.DataClient;
 import org.haarbiter.testkit.DatabaseServer;
 import org.haarbiter.testkit.VirtualNetwork;
@@ -263,7 +264,9 @@ public final class FailoverBench implements Callable<Integer> {
         TestClusterSpec spec = TestClusterSpec.of(engine, workDir, fault.needsSeparateHosts())
                 .withProfile(profileName())
                 .withMembers(members())
-                .withNodes(nodes);
+                .withNodes(nodes)
+                .withServerSettings(BaseSettings.ADOPTED)
+                .withDisks(fault == Fault.POWER_LOSS);
         if (client() == FailoverRun.Client.VIP) {
             spec = spec.withLayout(TestClusterSpec.Layout.VIRTUAL_IP);
         }

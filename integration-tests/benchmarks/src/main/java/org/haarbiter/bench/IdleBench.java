@@ -12,6 +12,7 @@ import java.util.TreeMap;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import org.haarbiter.demo.Demo;
+import org.haarbiter.testkit.BaseSettings;
 import org.haarbiter.testkit.DatabaseServer;
 import org.haarbiter.testkit.cluster.ProcessStats;
 import org.haarbiter.testkit.cluster.TestCluster;
@@ -76,8 +77,9 @@ public final class IdleBench implements Callable<Integer> {
         System.out.println("conditions: profile " + profile);
         Path workDir = WorkDirectories.createTemporary("ha-arbiter-idle-");
         Map<String, Object> values = new LinkedHashMap<>();
-        try (TestCluster cluster =
-                TestCluster.open(TestClusterSpec.of(engine, workDir, false).withProfile(profile))) {
+        try (TestCluster cluster = TestCluster.open(TestClusterSpec.of(engine, workDir, false)
+                .withProfile(profile)
+                .withServerSettings(BaseSettings.ADOPTED))) {
             cluster.awaitPrimary(START_TIMEOUT);
             cluster.api().awaitRecovered(TestCluster.GROUP, cluster.spec().members(), START_TIMEOUT);
             TreeMap<String, Long> pids = pids(cluster);

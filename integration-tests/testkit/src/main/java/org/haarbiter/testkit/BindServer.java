@@ -136,12 +136,13 @@ public final class BindServer implements AutoCloseable {
         return directory.resolve("named.log");
     }
 
-    /** Starts the server. The zone and the journal of earlier runs are kept. */
-    public void start() throws IOException {
+    /** Starts the server. The zone and the journal of earlier runs are kept. A new zone gets these lines. */
+    public void start(String... records) throws IOException {
         Files.createDirectories(directory);
         Files.writeString(directory.resolve("named.conf"), configuration, StandardCharsets.UTF_8);
         if (!zoneFile.isEmpty() && !Files.exists(directory.resolve("zone.db"))) {
-            Files.writeString(directory.resolve("zone.db"), zoneFile, StandardCharsets.UTF_8);
+            Files.writeString(
+                    directory.resolve("zone.db"), zoneFile + String.join("\n", records) + "\n", StandardCharsets.UTF_8);
         }
         process.start();
     }
@@ -219,5 +220,5 @@ public final class BindServer implements AutoCloseable {
     @Override
     public void close() throws IOException {
         process.close();
-        }
+    }
 }

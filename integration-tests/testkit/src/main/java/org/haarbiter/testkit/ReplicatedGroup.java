@@ -5,6 +5,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -19,6 +20,18 @@ import org.haarbiter.common.model.HostPort;
 public final class ReplicatedGroup<S extends DatabaseServer> implements AutoCloseable {
 
     private static final Duration START_TIMEOUT = Duration.ofMinutes(5);
+
+    /** A step before a server's first start. */
+    public interface Preparation {
+        void prepare(DatabaseServer server) throws IOException;
+    }
+
+    /** A server could not be initialized or started. Further lines of the message are the end of its log. */
+    public static final class ServerStartException extends IOException {
+        ServerStartException(Throwable cause) {
+            super(cause.getMessage(), cause);
+        }
+    }
 
     private final List<S> servers;
 
@@ -54,13 +67,19 @@ public final class ReplicatedGroup<S extends DatabaseServer> implements AutoClos
      */
     public static <S extends DatabaseServer> ReplicatedGroup<S> start(
             List<ServerSpec> specs, Function<ServerSpec, S> factory) throws IOException {
+        return start(specs, factory, server -> {});
+    }
+
+    /** As {@link #start(List, Function)}, with a step before each server's start. The steps run in parallel. */
+    public static <S extends DatabaseServer> ReplicatedGroup<S> start(
+            List<ServerSpec> specs, Function<ServerSpec, S> factory, Preparation preparation) throws IOException {
         List<S> servers = new ArrayList<>();
         for (ServerSpec spec : specs) {
             servers.add(factory.apply(spec));
         }
         ReplicatedGroup<S> group = new ReplicatedGroup<>(servers);
         try {
-            group.startAll();
+            group.startAll(preparation);
         } catch (IOException | RuntimeException e) {
             group.close();
             throw e;
@@ -76,12 +95,13 @@ public final class ReplicatedGroup<S extends DatabaseServer> implements AutoClos
         return specs;
     }
 
-    private void startAll() throws IOException {
+    private void startAll(Preparation preparation) throws IOException {
         ExecutorService executor = Executors.newFixedThreadPool(servers.size());
         try {
             List<Future<?>> futures = new ArrayList<>();
             for (S server : servers) {
                 futures.add(executor.submit(() -> {
+                    preparation.prepare(server);
                     server.start();
                     server.awaitReady(START_TIMEOUT);
                     if (server != primary()) {
@@ -94,7 +114,7 @@ public final class ReplicatedGroup<S extends DatabaseServer> implements AutoClos
                 future.get();
             }
         } catch (ExecutionException e) {
-            throw new IOException("a server of the group didn't start", e.getCause());
+            throw new ServerStartException(Objects.requireNonNullElse(e.getCause(), e));
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new IOException("interrupted while the group was starting", e);

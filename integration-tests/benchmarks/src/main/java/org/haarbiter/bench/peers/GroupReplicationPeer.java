@@ -41,7 +41,6 @@ record GroupReplicationPeer(boolean tuned) implements PeerSystem {
     @Override
     public ClientRoute.Factory start(Testbed testbed) throws IOException, SQLException {
         TestCluster cluster = testbed.startServers(List.of(
-                "offline_mode=OFF",
                 "plugin_load_add=group_replication.so",
                 "group_replication_group_name=" + UUID.randomUUID(),
                 "group_replication_start_on_boot=OFF",

@@ -70,24 +70,22 @@ final class Testbed implements AutoCloseable {
 
     /** Starts the servers with masters, agents and DNS. */
     TestCluster startWithArbiter() throws IOException, SQLException {
-        cluster = closeLater(TestCluster.open(spec, Testbed::newMysqlServer, serverSettings(List.of())));
+        cluster = closeLater(TestCluster.open(spec, Testbed::newMysqlServer));
         return cluster;
     }
 
-    /** Starts only the servers, with additional configuration lines. None is writable yet. */
+    /** Starts only the servers, with additional configuration lines. None replicates yet. */
     TestCluster startServers(List<String> settings) throws IOException {
         cluster = closeLater(TestCluster.openWithoutArbiter(spec, Testbed::newMysqlServer, serverSettings(settings)));
         return cluster;
     }
 
-    /** The same for every system: without the testkit's settings that speed a failover up, and with persistence for Redis. */
+    /** A peer's SQL servers start read-only, with the timeout that orchestrator recommends. */
     private List<String> serverSettings(List<String> peerSettings) {
         List<String> lines = new ArrayList<>(
-                switch (spec.engine()) {
-                    case MYSQL -> List.of("replica_parallel_workers=4", "binlog_group_commit_sync_delay=0");
-                    case REDIS -> List.of("repl-timeout 60", "min-replicas-max-lag 10", "appendonly yes");
-                    case MARIADB, ELASTICSEARCH -> List.<String>of();
-                });
+                spec.engine() == Engine.REDIS
+                        ? List.of()
+                        : List.of("super_read_only=ON", "skip_replica_start=ON", "replica_net_timeout=4"));
         lines.addAll(peerSettings);
         return lines;
     }
@@ -124,9 +122,11 @@ final class Testbed implements AutoCloseable {
      */
     TestCluster startMysqlReplication(boolean tuned, String... settings) throws IOException, SQLException {
         List<String> lines = new ArrayList<>(List.of(settings));
-        lines.add("offline_mode=OFF");
         if (tuned) {
-            lines.addAll(List.of("rpl_semi_sync_replica_enabled=ON", "replica_net_timeout=1"));
+            lines.addAll(List.of(
+                    "rpl_semi_sync_replica_enabled=ON",
+                    "rpl_semi_sync_source_timeout=4294967295",
+                    "replica_net_timeout=1"));
         }
         TestCluster started = startServers(lines);
         started.servers().group().enableWritesManually();

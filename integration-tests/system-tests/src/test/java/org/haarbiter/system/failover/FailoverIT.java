@@ -104,6 +104,7 @@ class FailoverIT {
         }
         Path workDir = workDirectory();
         try (TestCluster cluster = TestCluster.open(TestClusterSpec.of(engine, workDir, separateHosts)
+                .withDisks(fault == Fault.POWER_LOSS)
                 .withOneMaster()
                 .withProfile(TestClusterSpec.LONG_LEASE_PROFILE))) {
             verifyLosslessFailover(

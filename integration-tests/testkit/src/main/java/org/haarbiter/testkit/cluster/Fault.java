@@ -11,7 +11,7 @@ public enum Fault {
     HANG,
     /** The primary's host is isolated from all other hosts. */
     PARTITION,
-    /** The primary's host loses power: its server and its agent are gone, and no connection is reset. */
+    /** The primary's host loses power: its server, its agent and its unsynced pages are gone, and no connection is reset. */
     POWER_LOSS,
     /** Not a fault: an operator switches over from a healthy primary. */
     SWITCHOVER;
@@ -26,6 +26,7 @@ public enum Fault {
                 cluster.servers().setIsolated(primary.name(), true);
                 cluster.agent(primary.name()).kill9();
                 primary.kill9();
+                cluster.disks().powerOff(primary.name());
             }
             case SWITCHOVER -> system.switchOver();
         }
@@ -38,6 +39,7 @@ public enum Fault {
             case HANG -> server.thaw();
             case PARTITION -> cluster.servers().setIsolated(server.name(), false);
             case POWER_LOSS -> {
+                cluster.disks().powerOn(server.name());
                 cluster.servers().setIsolated(server.name(), false);
                 cluster.agent(server.name()).start();
             }

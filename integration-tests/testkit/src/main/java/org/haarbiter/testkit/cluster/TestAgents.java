@@ -42,7 +42,7 @@ public final class TestAgents {
     }
 
     /** Configures and starts the agents of the main group, whose servers must be running. */
-    void start() throws IOException {
+    void start(TestDisks disks) throws IOException {
         for (int i = 1; i <= spec.members(); i++) {
             DatabaseServer server = servers.group().servers().get(i - 1);
             if (server instanceof ElasticsearchCluster cluster) {
@@ -51,6 +51,7 @@ public final class TestAgents {
                 }
             } else {
                 configure(TestCluster.GROUP, i, server, spec.engine());
+                disks.mount(server.name(), processes.directory(server.name()).resolve("state"));
             }
         }
         processes.startAll();

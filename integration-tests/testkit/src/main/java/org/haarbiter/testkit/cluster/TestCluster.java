@@ -11,6 +11,7 @@ import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.GroupView;
 import org.haarbiter.common.api.MemberView;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.testkit.BaseSettings;
 import org.haarbiter.testkit.Checkout;
 import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.DatabaseServer;
@@ -44,6 +45,7 @@ public final class TestCluster implements AutoCloseable {
 
     private final TestClusterSpec spec;
     private final TestTopology topology;
+    private final TestDisks disks;
     private final TestDns dns;
     private final TestMasters masters;
     private final TestServers servers;
@@ -52,9 +54,10 @@ public final class TestCluster implements AutoCloseable {
     private TestCluster(TestClusterSpec spec, TestTopology topology, DaemonSetup setup) throws IOException {
         this.spec = spec;
         this.topology = topology;
+        this.disks = new TestDisks(spec);
         this.dns = new TestDns(spec, topology);
         this.masters = new TestMasters(spec, topology, setup);
-        this.servers = new TestServers(spec, topology);
+        this.servers = new TestServers(spec, topology, disks);
         this.agents = new TestAgents(spec, topology, masters, servers, setup);
     }
 
@@ -90,14 +93,36 @@ public final class TestCluster implements AutoCloseable {
     }
 
     /**
-     * Starts only the hosts and the main group's servers, for another HA system to manage. Does not enable writes or start replication.
+     * Starts only the hosts and the main group's servers, with stock settings, for another HA system to manage. Does not start replication.
      *
      * @param settings additional lines for each server's configuration file
      */
     public static TestCluster openWithoutArbiter(
             TestClusterSpec spec, Function<ServerSpec, SqlServer> mysqlFactory, List<String> settings)
             throws IOException {
-        return create(spec, DaemonSetup.NONE, cluster -> cluster.servers.start(mysqlFactory, settings));
+        return create(
+                spec.withServerSettings(BaseSettings.STOCK),
+                DaemonSetup.NONE,
+                cluster -> cluster.servers.start(mysqlFactory, number -> settings));
+    }
+
+    /**
+     * Starts the control of a run with this specification: the same hosts, disks and servers, but with stock settings, and
+     * without masters and agents. The first server is the primary, also after a restart, and the write name points to it.
+     * Returns when the replicas are connected. Not for Elasticsearch.
+     *
+     * @param semiSync whether a SQL commit waits for one replica, up to the server's default timeout of 10 s
+     */
+    public static TestCluster openControl(TestClusterSpec spec, boolean semiSync) throws IOException {
+        return create(spec.withServerSettings(BaseSettings.STOCK), DaemonSetup.NONE, cluster -> {
+            cluster.servers.startControl(semiSync);
+            cluster.disks.sync();
+            cluster.dns
+                    .server()
+                    .start(cluster.dns.writeName() + " A "
+                            + cluster.servers.group().primary().address().host());
+            cluster.dns.server().awaitReady(START_TIMEOUT);
+        });
     }
 
     private interface Startup {
@@ -129,7 +154,7 @@ public final class TestCluster implements AutoCloseable {
         if (!spec.embeddedDns()) {
             dns.server().start();
         }
-        masters.configure(dns);
+        masters.configure(dns, disks);
         masters.processes().startAll();
         servers.startForArbiter(mysqlFactory, serverSettings);
         if (spec.embeddedDns()) {
@@ -137,7 +162,8 @@ public final class TestCluster implements AutoCloseable {
             dns.server().start();
         }
         dns.server().awaitReady(START_TIMEOUT);
-        agents.start();
+        disks.sync();
+        agents.start(disks);
     }
 
     /** The specification from which this cluster was created. */
@@ -145,9 +171,19 @@ public final class TestCluster implements AutoCloseable {
         return spec;
     }
 
+    /** False for a cluster without masters and agents. */
+    public boolean hasArbiter() {
+        return !masters.names().isEmpty();
+    }
+
     /** The hosts and sites. */
     public TestTopology topology() {
         return topology;
+    }
+
+    /** The hosts' disks. */
+    public TestDisks disks() {
+        return disks;
     }
 
     /** The DNS server and the group's DNS names. */
@@ -323,6 +359,7 @@ public final class TestCluster implements AutoCloseable {
         List<AutoCloseable> closeables = new ArrayList<>(agents.processes().all());
         closeables.addAll(masters.processes().all());
         closeables.addAll(servers.resources());
+        closeables.addAll(disks.all());
         closeables.add(dns.server());
         closeables.add(topology::close);
         for (AutoCloseable resource : closeables) {

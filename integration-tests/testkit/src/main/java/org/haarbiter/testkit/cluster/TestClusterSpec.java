@@ -3,6 +3,8 @@ package org.haarbiter.testkit.cluster;
 import java.nio.file.Path;
 import java.util.Collections;
 import java.util.List;
+import java.util.function.Consumer;
+import org.haarbiter.testkit.BaseSettings;
 
 /**
  * The specification of a test cluster.
@@ -22,7 +24,9 @@ import java.util.List;
  * @param embeddedDns true if the masters serve the zone and BIND is their secondary; false if they send dynamic updates
  * to BIND
  * @param memberSites the site of each server, one of {@link TestTopology#SITES}; if empty, the first half is in the north
- * @param productDefaults true to omit the settings that make tests faster, such as no failover cooldown and MySQL's optional applier settings
+ * @param productDefaults true to omit the arbiter's settings that make tests faster, such as no failover cooldown
+ * @param serverSettings the settings of the main group's servers
+ * @param disks true for {@link TestDisks}, which a power loss needs
  */
 public record TestClusterSpec(
         Engine engine,
@@ -37,7 +41,9 @@ public record TestClusterSpec(
         boolean embeddedDns,
         List<String> extraHosts,
         List<String> memberSites,
-        boolean productDefaults) {
+        boolean productDefaults,
+        BaseSettings serverSettings,
+        boolean disks) {
 
     private static final int DEFAULT_NODES = 3;
 
@@ -125,6 +131,8 @@ public record TestClusterSpec(
                 false,
                 List.of(),
                 List.of(),
+                false,
+                BaseSettings.COMPACT,
                 false);
     }
 
@@ -183,7 +191,9 @@ public record TestClusterSpec(
                 false,
                 List.of(),
                 List.copyOf(memberSites),
-                true);
+                true,
+                BaseSettings.ADOPTED,
+                false);
     }
 
     /** A copy of this specification with the given number of servers; 2 to 9. */
@@ -191,110 +201,32 @@ public record TestClusterSpec(
         if (count < 2 || count > 9) {
             throw new IllegalArgumentException("members: " + count + " (must be 2 to 9)");
         }
-        return new TestClusterSpec(
-                engine,
-                count,
-                workDir,
-                layout,
-                masters,
-                profile,
-                durability,
-                masterSettings,
-                nodes,
-                embeddedDns,
-                extraHosts,
-                memberSites,
-                productDefaults);
+        return with(copy -> copy.members = count);
     }
 
     /** A copy with one master, for tests of servers and agents. Each further master costs about 10 s of CPU time in a short test. */
     public TestClusterSpec withOneMaster() {
-        return new TestClusterSpec(
-                engine,
-                members,
-                workDir,
-                layout,
-                1,
-                profile,
-                durability,
-                masterSettings,
-                nodes,
-                embeddedDns,
-                extraHosts,
-                memberSites,
-                productDefaults);
+        return with(copy -> copy.masters = 1);
     }
 
     /** A copy with all members in the north, so that every replica acknowledges commits. Call it after {@link #withMembers}. */
     public TestClusterSpec inOneSite() {
-        return new TestClusterSpec(
-                engine,
-                members,
-                workDir,
-                layout,
-                masters,
-                profile,
-                durability,
-                masterSettings,
-                nodes,
-                embeddedDns,
-                extraHosts,
-                Collections.nCopies(members, "north"),
-                productDefaults);
+        return with(copy -> copy.memberSites = Collections.nCopies(members, "north"));
     }
 
     /** A copy of this specification with the given extra hosts. */
     public TestClusterSpec withExtraHosts(List<String> names) {
-        return new TestClusterSpec(
-                engine,
-                members,
-                workDir,
-                layout,
-                masters,
-                profile,
-                durability,
-                masterSettings,
-                nodes,
-                embeddedDns,
-                List.copyOf(names),
-                memberSites,
-                productDefaults);
+        return with(copy -> copy.extraHosts = List.copyOf(names));
     }
 
     /** A copy of this specification with the given layout. */
     public TestClusterSpec withLayout(Layout newLayout) {
-        return new TestClusterSpec(
-                engine,
-                members,
-                workDir,
-                newLayout,
-                masters,
-                profile,
-                durability,
-                masterSettings,
-                nodes,
-                embeddedDns,
-                extraHosts,
-                memberSites,
-                productDefaults);
+        return with(copy -> copy.layout = newLayout);
     }
 
     /** A copy of this specification with the given timing profile. */
     public TestClusterSpec withProfile(String name) {
-        return new TestClusterSpec(
-                engine,
-                members,
-                workDir,
-                layout,
-                masters,
-                name,
-                durability,
-                masterSettings,
-                nodes,
-                embeddedDns,
-                extraHosts,
-                memberSites,
-                productDefaults);
+        return with(copy -> copy.profile = name);
     }
 
     /** A copy of this specification with the given number of nodes in the first Elasticsearch cluster; 1 to 3. */
@@ -302,37 +234,56 @@ public record TestClusterSpec(
         if (count < 1 || count > DEFAULT_NODES) {
             throw new IllegalArgumentException("nodes: " + count + " (must be 1 to " + DEFAULT_NODES + ")");
         }
-        return new TestClusterSpec(
-                engine,
-                members,
-                workDir,
-                layout,
-                masters,
-                profile,
-                durability,
-                masterSettings,
-                count,
-                embeddedDns,
-                extraHosts,
-                memberSites,
-                productDefaults);
+        return with(copy -> copy.nodes = count);
     }
 
     /** A copy of this specification that uses the masters' embedded DNS servers. */
     public TestClusterSpec withEmbeddedDns() {
+        return with(copy -> copy.embeddedDns = true);
+    }
+
+    /** A copy with these settings for the main group's servers. */
+    public TestClusterSpec withServerSettings(BaseSettings base) {
+        return with(copy -> copy.serverSettings = base);
+    }
+
+    /** A copy with or without {@link TestDisks}. */
+    public TestClusterSpec withDisks(boolean enabled) {
+        return with(copy -> copy.disks = enabled);
+    }
+
+    private TestClusterSpec with(Consumer<Builder> change) {
+        Builder copy = new Builder();
+        change.accept(copy);
         return new TestClusterSpec(
                 engine,
-                members,
+                copy.members,
                 workDir,
-                layout,
-                masters,
-                profile,
+                copy.layout,
+                copy.masters,
+                copy.profile,
                 durability,
                 masterSettings,
-                nodes,
-                true,
-                extraHosts,
-                memberSites,
-                productDefaults);
+                copy.nodes,
+                copy.embeddedDns,
+                copy.extraHosts,
+                copy.memberSites,
+                productDefaults,
+                copy.serverSettings,
+                copy.disks);
+    }
+
+    /** The components that a copy may change. */
+    private final class Builder {
+        int members = members();
+        Layout layout = layout();
+        int masters = masters();
+        String profile = profile();
+        int nodes = nodes();
+        boolean embeddedDns = embeddedDns();
+        List<String> extraHosts = extraHosts();
+        List<String> memberSites = memberSites();
+        BaseSettings serverSettings = serverSettings();
+        boolean disks = disks();
     }
 }

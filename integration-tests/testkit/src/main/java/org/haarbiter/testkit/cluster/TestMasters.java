@@ -51,7 +51,7 @@ public final class TestMasters {
     }
 
     /** Writes the configuration of the initial masters. */
-    void configure(TestDns dns) throws IOException {
+    void configure(TestDns dns, TestDisks disks) throws IOException {
         StringBuilder masterLines = new StringBuilder("masters:\n");
         for (int i = 1; i <= spec.masters(); i++) {
             masterLines.append(masterLine(i));
@@ -86,6 +86,7 @@ public final class TestMasters {
                     (dns.providerConfig() + (spec.productDefaults() ? "" : "verify-interval-millis: 5000\n"))
                             .indent(2));
             processes.configure("m" + i, topology.masterHost(i), MasterFile.of(config));
+            disks.mount("m" + i, processes.directory("m" + i).resolve("raft"));
         }
     }
 

@@ -1,12 +1,15 @@
 package org.haarbiter.testkit.cluster;
 
 import java.io.IOException;
+import java.sql.SQLException;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Function;
+import java.util.function.IntFunction;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.testkit.ChildServer;
 import org.haarbiter.testkit.DataClient;
 import org.haarbiter.testkit.DatabaseServer;
 import org.haarbiter.testkit.ElasticsearchCluster;
@@ -14,14 +17,17 @@ import org.haarbiter.testkit.ElasticsearchNode;
 import org.haarbiter.testkit.MariadbServer;
 import org.haarbiter.testkit.MessageStream;
 import org.haarbiter.testkit.MysqlServer;
+import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.RedisServer;
 import org.haarbiter.testkit.ReplicatedGroup;
 import org.haarbiter.testkit.ServerBinaries;
 import org.haarbiter.testkit.ServerSpec;
 import org.haarbiter.testkit.SqlServer;
+import org.haarbiter.testkit.TestAccount;
 import org.haarbiter.testkit.VirtualNetwork;
 import org.haarbiter.testkit.WriteWorkload;
 import org.jspecify.annotations.Nullable;
+import redis.clients.jedis.Jedis;
 
 /** The database servers of a {@link TestCluster}: its main group, and any additional groups. Not thread-safe. */
 public final class TestServers {
@@ -29,6 +35,7 @@ public final class TestServers {
 
     private final TestClusterSpec spec;
     private final TestTopology topology;
+    private final TestDisks disks;
     private final List<AutoCloseable> resources = new ArrayList<>();
 
     /** Feeds the Elasticsearch clusters. */
@@ -41,9 +48,10 @@ public final class TestServers {
     /** The main group's MariaDB, Elasticsearch or OpenSearch; null for the engine's default. */
     private ServerBinaries.@Nullable Program program;
 
-    TestServers(TestClusterSpec spec, TestTopology topology) {
+    TestServers(TestClusterSpec spec, TestTopology topology, TestDisks disks) {
         this.spec = spec;
         this.topology = topology;
+        this.disks = disks;
     }
 
     /** Everything that has been started, in the order in which to close it. */
@@ -63,44 +71,85 @@ public final class TestServers {
         if (spec.layout() == TestClusterSpec.Layout.VIRTUAL_IP) {
             settings.add(spec.engine().isSql() ? "bind_address=*" : "bind * ::*");
         }
-        if (spec.productDefaults()) {
-            settings.addAll(
-                    switch (spec.engine()) {
-                        case MYSQL -> List.of("replica_parallel_workers=4", "binlog_group_commit_sync_delay=0");
-                        // Without persistence, nothing would be left to check after a power-off of all members.
-                        case REDIS -> List.of("appendonly yes");
-                        case MARIADB, ELASTICSEARCH -> List.<String>of();
-                    });
-        }
-        start(mysqlFactory, settings);
+        start(mysqlFactory, number -> settings);
         if (spec.engine() == TestClusterSpec.Engine.REDIS) {
             // A fenced Redis server has no source, so only a running topology can be adopted.
             group().enableWritesManually();
         }
     }
 
-    /** Starts the main group's servers with additional configuration lines. */
-    void start(Function<ServerSpec, SqlServer> mysqlFactory, List<String> settings) throws IOException {
+    /** Starts the main group as {@link TestCluster#openControl} describes. */
+    void startControl(boolean semiSync) throws IOException {
+        start(MysqlServer::new, number -> controlSettings(number == 1, semiSync));
+        group().enableWritesManually();
+        Polling.await("the replicas are connected", TestCluster.START_TIMEOUT)
+                .pollInterval(Polling.backOff())
+                .until(() -> connectedReplicas() == spec.members() - 1);
+    }
+
+    private List<String> controlSettings(boolean primary, boolean semiSync) {
+        if (spec.engine() == TestClusterSpec.Engine.REDIS) {
+            return primary ? List.of() : List.of("replicaof " + memberAddress(1).host() + " " + PORT);
+        }
+        boolean mysql = spec.engine() == TestClusterSpec.Engine.MYSQL;
+        String enabled = "rpl_semi_sync_%s_enabled=" + (semiSync ? "ON" : "OFF");
+        return primary
+                ? List.of(enabled.formatted(mysql ? "source" : "master"))
+                : List.of(enabled.formatted(mysql ? "replica" : "slave"), "read_only=ON");
+    }
+
+    private long connectedReplicas() throws SQLException {
+        if (group().primary() instanceof RedisServer redis) {
+            try (Jedis root = redis.connect(TestAccount.ROOT)) {
+                return root.info("replication")
+                        .lines()
+                        .filter(line -> line.contains("state=online"))
+                        .count();
+            }
+        }
+        return Long.parseLong(sqlGroup()
+                .primary()
+                .queryAsRoot("SELECT COUNT(*) FROM information_schema.processlist WHERE command LIKE 'Binlog Dump%'"));
+    }
+
+    private HostPort memberAddress(int number) {
+        return new HostPort(topology.address(topology.serverHosts(number).get(0), "127.0.1." + number), PORT);
+    }
+
+    /** Starts the main group's servers, with additional configuration lines for each member's number, from 1. */
+    void start(Function<ServerSpec, SqlServer> mysqlFactory, IntFunction<List<String>> settings) throws IOException {
         List<ServerSpec> servers = new ArrayList<>();
         for (int i = 1; i <= spec.members(); i++) {
-            String host = topology.serverHosts(i).get(0);
-            HostPort address = new HostPort(topology.address(host, "127.0.1." + i), PORT);
-            servers.add(ServerSpec.of(topology.memberName(i), address, i, spec.workDir())
-                    .withHost(topology.host(host))
-                    .withSettings(settings));
+            List<String> lines = new ArrayList<>(settings.apply(i));
+            if (spec.productDefaults() && spec.engine() == TestClusterSpec.Engine.REDIS) {
+                // Without persistence, nothing would be left to check after a power-off of all members.
+                lines.add("appendonly yes");
+            }
+            servers.add(ServerSpec.of(topology.memberName(i), memberAddress(i), i, spec.workDir())
+                    .withHost(topology.host(topology.serverHosts(i).get(0)))
+                    .withBase(spec.serverSettings())
+                    .withSettings(lines));
         }
         ReplicatedGroup<? extends DatabaseServer> started = switch (spec.engine()) {
-            case MYSQL -> registerSqlGroup(ReplicatedGroup.start(servers, mysqlFactory));
+            case MYSQL -> registerSqlGroup(startOnDisks(servers, mysqlFactory));
             case MARIADB ->
-                registerSqlGroup(ReplicatedGroup.start(
+                registerSqlGroup(startOnDisks(
                         servers,
                         server -> new MariadbServer(
                                 server, Objects.requireNonNullElseGet(program, ServerBinaries::mariadb))));
-            case REDIS -> ReplicatedGroup.start(servers, RedisServer::new);
+            case REDIS -> startOnDisks(servers, RedisServer::new);
             case ELASTICSEARCH -> startConsumers(ReplicatedGroup.start(servers, this::newElasticsearchCluster));
         };
         group = started;
         resources.add(started);
+    }
+
+    private <S extends DatabaseServer> ReplicatedGroup<S> startOnDisks(
+            List<ServerSpec> specs, Function<ServerSpec, S> factory) throws IOException {
+        return ReplicatedGroup.start(specs, factory, server -> {
+            ((ChildServer) server).initialize();
+            disks.mount(server.name(), server.dataDir());
+        });
     }
 
     /** Creates a member's cluster. Each node has its own address, and its own host if the layout has hosts. */
