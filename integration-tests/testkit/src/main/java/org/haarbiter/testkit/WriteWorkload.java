@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.SortedSet;
@@ -238,6 +239,43 @@ public final class WriteWorkload implements AutoCloseable {
         return workload;
     }
 
+    /**
+     * Starts an application without a pool: requests arrive at the configured rate whether or not earlier ones have
+     * returned, and each resolves the name, connects, writes once and disconnects. Nothing is retried, and there are no
+     * probes. The timeouts bound the requests in flight; {@link Config#connections} does not apply.
+     */
+    public static WriteWorkload startOpenLoop(DnsName target, Config config) {
+        WriteWorkload workload = new WriteWorkload(target, config);
+        workload.warmedUp = true;
+        workload.spawn(workload::generateRequests);
+        return workload;
+    }
+
+    private void generateRequests() {
+        long dueNanos = System.nanoTime();
+        while (running) {
+            long waitNanos = dueNanos - System.nanoTime();
+            if (waitNanos > 0) {
+                LockSupport.parkNanos(waitNanos);
+            } else {
+                dueNanos += 1_000_000_000L / config.writesPerSecond();
+                spawn(this::serveRequest);
+            }
+        }
+    }
+
+    private void serveRequest() {
+        HostPort server;
+        try (PrimaryResolver resolver =
+                Objects.requireNonNull(newResolver(Duration.ofMillis(config.connectTimeoutMillis())))) {
+            server = resolver.primary().orElseThrow(() -> new IOException("the name has no address"));
+        } catch (IOException e) {
+            recordFailure("lookup", e);
+            return;
+        }
+        writeOnce(server);
+    }
+
     private void startThreads() {
         loadErrorClasses();
         spawn(this::warmUp);
@@ -374,7 +412,7 @@ public final class WriteWorkload implements AutoCloseable {
         private final @Nullable PrimaryResolver delegate;
 
         Resolver() throws IOException {
-            delegate = newResolver();
+            delegate = newResolver(LOOKUP_TIMEOUT);
         }
 
         @Nullable
@@ -405,13 +443,12 @@ public final class WriteWorkload implements AutoCloseable {
     }
 
     /** Creates the resolver for the target, or returns null if it needs no lookup. */
-    private @Nullable PrimaryResolver newResolver() throws IOException {
+    private @Nullable PrimaryResolver newResolver(Duration timeout) throws IOException {
         if (target instanceof DnsName name) {
-            return new DnsResolverAdapter(
-                    new DnsPrimaryResolver(name.dns(), parse(name.name()), LOOKUP_TIMEOUT), name.port());
+            return new DnsResolverAdapter(new DnsPrimaryResolver(name.dns(), parse(name.name()), timeout), name.port());
         }
         return target instanceof Sentinels sentinels
-                ? new SentinelPrimaryResolver(sentinels.addresses(), sentinels.group(), LOOKUP_TIMEOUT)
+                ? new SentinelPrimaryResolver(sentinels.addresses(), sentinels.group(), timeout)
                 : null;
     }
 
