@@ -8,7 +8,7 @@ usage() {
 usage: scripts/chaos.sh [--engine mysql|mariadb|redis] [--seed N] [--minutes N] [OPTION]...
 
 Injects random, overlapping faults into a real group with the default settings, and checks what its clients saw. No operator acts.
-Needs root: each host is a network namespace. Timelines, and the logs of failed episodes, go to target/chaos.
+Needs root: each host is a network namespace with its own disks. Timelines, and the logs of failed episodes, go to target/chaos.
 
   --engine ENGINE          mysql (default), mariadb or redis.
   --seed N                 Determines the layouts and the faults, but not the servers' timing (default: random).
@@ -22,6 +22,7 @@ Needs root: each host is a network namespace. Timelines, and the logs of failed 
                                       drop-outbound, cut-members, cut-masters, cut-link or packet-loss
                              TARGET   primary, replica1 to replica3, leader, follower, site (the primary's), other-site
                                       or third-site
+                             START    seconds into the episode; or settled, once the sync set has dropped the hosts that stay lost
                              SECONDS  the time until the fault is healed; hold, until the group has recovered despite it; or never
   --soak N                 Instead of random episodes, N pauses of 0.1 to 10 s, with a crash after every twentieth, by default in
                            north,north,north. Prints what they cost. N is a multiple of 20; 200 take about half an hour.
@@ -30,11 +31,18 @@ Needs root: each host is a network namespace. Timelines, and the logs of failed 
   --query-timeout SECONDS  SQL clients cancel a slow statement with KILL QUERY (default: 1, 3 with --soak or --endurance; 0 for never).
   --automatic-rebuilds     Use the rebuild policy automatic also for a group in one site.
   --ha-client              Also run a bank application with ha-client in two sites, and check every answer about a commit.
+  --requests RATE          Also open this many connections a second, each for one write, even if earlier ones have not returned.
+  --sysbench RATE          Also run sysbench's oltp_write_only with 32 clients, at this many transactions a second.
+  --batch-job              Also update 40,000 rows in one statement, with 10 s between two runs.
+  --flush-millis MS        The time added to each flush of a server, agent or master (default: 1).
+  --control                Run the same clients and faults without the arbiter, on stock servers with plain semi-sync (Redis:
+                           asynchronous) replication. Prints what the clients saw, and does not judge it.
 
 The exit code is 0 if every episode passed, 1 if one failed, and 2 for an invalid option.
 EOF
 }
 
+take_flush_option 1 "$@"
 engine=mysql previous=
 for argument in "$@"; do
   case $argument in
@@ -48,5 +56,5 @@ done
 [ "$(id -u)" = 0 ] || die "network namespaces need root: run this script with sudo"
 
 need_build_tools
-install_and_build testkit "$engine" bind
-run_java testkit org.haarbiter.testkit.chaos.ChaosMain "$@"
+install_and_build testkit "$engine" bind cc sysbench
+run_java testkit org.haarbiter.testkit.chaos.ChaosMain "${other_arguments[@]}"

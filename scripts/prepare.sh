@@ -16,6 +16,21 @@ need_build_tools() {
   [ "${version:-0}" -ge 17 ] || die "javac must be version 17 or newer, got ${version:-unknown}: install JDK 17, and point JAVA_HOME and PATH to it"
 }
 
+# take_flush_option DEFAULT ARGUMENT...: exports the value of --flush-millis for the testkit's FlushDelay, and sets the array
+# other_arguments. Exits with 2 if the value is invalid.
+take_flush_option() {
+  export HA_FLUSH_MILLIS=${HA_FLUSH_MILLIS:-$1}
+  other_arguments=()
+  while shift && [ $# -gt 0 ]; do
+    case $1 in
+      --flush-millis) shift && HA_FLUSH_MILLIS=${1:-} ;;
+      --flush-millis=*) HA_FLUSH_MILLIS=${1#*=} ;;
+      *) other_arguments+=("$1") ;;
+    esac
+  done
+  [[ $HA_FLUSH_MILLIS =~ ^[0-9]{1,3}(\.[0-9]{1,3})?$ ]] || (die "--flush-millis must be 0 to 999.999, got '$HA_FLUSH_MILLIS'") || exit 2
+}
+
 # lock_build: takes the right to change the build, until descriptor 9 is closed.
 lock_build() {
   mkdir -p "$home/target"

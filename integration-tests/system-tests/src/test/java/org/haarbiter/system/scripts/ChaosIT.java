@@ -56,6 +56,40 @@ class ChaosIT {
                 .doesNotContain("healed after all");
     }
 
+    @Test
+    void loadFollowsFailoverAndOldPrimaryRecoversFromItsDisk() throws Exception {
+        assertThat(ScriptRunner.run(
+                        Checkout.root(),
+                        "chaos.sh --engine mysql --sysbench 10 --requests 10 --batch-job --episode power-off:primary@1+hold",
+                        0))
+                .contains("failover ")
+                .containsPattern("sysbench: [1-9]")
+                .containsPattern("requests: [1-9]")
+                .contains("batch job: ");
+    }
+
+    /** Only a client that keeps connecting while commits wait can use up the connections. */
+    @Test
+    void requestsPileUpInControl() throws Exception {
+        assertThat(ScriptRunner.run(
+                        Checkout.root(),
+                        "chaos.sh --engine mariadb --control --requests 80 --batch-job --episode cut-members:primary@2+6",
+                        0))
+                .contains("0 lost; without the arbiter")
+                .containsPattern("requests: .*Too many connections")
+                .containsPattern("batch job: [1-9]");
+    }
+
+    /** Redis flushes once a second. A power loss can directly follow a flush, but hardly at all three times. */
+    @Test
+    void powerLossDiscardsUnsyncedWritesInControlButCrashDoesNot() throws Exception {
+        String episodes =
+                " --episode kill:primary@0+1 --episode power-off:primary@0+1 --episode power-off:primary@0.3+1 --episode power-off:primary@0.6+1";
+        assertThat(ScriptRunner.run(Checkout.root(), "chaos.sh --engine redis --control" + episodes, 0))
+                .containsPattern("001 ok .*\n.* 0 lost")
+                .containsPattern("power-off.*\n.* [1-9]\\d* lost");
+    }
+
     /** Two minutes outlast the first certificates. Each episode is checked too. */
     @Test
     void enduranceTestSamplesOneSetOfProcesses() throws Exception {
@@ -83,7 +117,7 @@ class ChaosIT {
         assertThat(runWithMutant("a lease never expires", SITE_PARTITION))
                 .contains(
                         "TWO_WRITERS: ",
-                        "repeat: scripts/chaos.sh --engine redis --sites north,north,south --leader m3 --episode isolate:site@0+9\n");
+                        "repeat: scripts/chaos.sh --engine redis --sites north,north,south --leader m3 --episode isolate:site@0+9 --flush-millis 1\n");
         assertThat(mutatedCheckout.resolve("target/chaos"))
                 .isDirectoryRecursivelyContaining("glob:**/001/timeline.svg")
                 .isDirectoryRecursivelyContaining("glob:**/001/m3-audit.jsonl");
@@ -104,7 +138,7 @@ class ChaosIT {
         Path root = Checkout.root();
         boolean inAgent = classes.keySet().iterator().next().startsWith("org.haarbiter.agent.");
         ServerBinaries.run("cp", "-a", root.resolve("scripts").toString(), mutatedCheckout.toString());
-        for (String module : List.of("integration-tests", inAgent ? "ha-master" : "ha-agent")) {
+        for (String module : List.of("conf", "integration-tests", inAgent ? "ha-master" : "ha-agent")) {
             Files.createSymbolicLink(mutatedCheckout.resolve(module), root.resolve(module));
         }
         String target = inAgent ? "ha-agent/target" : "ha-master/target";

@@ -89,7 +89,7 @@ abstract class SiteLossContract {
     /** Uses up the cluster. The replica should be one that acknowledges. */
     private static Episode replicaThenPrimaryLost(String replica) {
         return new Episode(
-                "power-off:" + replica + "@0+never,power-off:primary@60+never",
+                "power-off:" + replica + "@0+never,power-off:primary@settled+never",
                 "m3",
                 "failover .*\\s+predicted: writes resume");
     }

@@ -4,6 +4,7 @@ import java.io.Closeable;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.sql.SQLException;
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
@@ -21,14 +22,16 @@ import java.util.stream.Stream;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.testkit.ChildServer;
 import org.haarbiter.testkit.DatabaseServer;
+import org.haarbiter.testkit.LoadGenerator;
 import org.haarbiter.testkit.MysqlServer;
+import org.haarbiter.testkit.Polling;
+import org.haarbiter.testkit.SqlServer;
 import org.haarbiter.testkit.VirtualNetwork.Node;
-import org.haarbiter.testkit.cluster.DaemonSetup;
 import org.haarbiter.testkit.cluster.TestCluster;
-import org.haarbiter.testkit.cluster.TestClusterSpec;
 
 /** A test cluster whose hosts restart their processes, and the faults that can hit it. Faults may be injected from any thread. */
 final class ChaosCluster implements AutoCloseable {
+    private static final Duration SETUP_TIMEOUT = Duration.ofMinutes(2);
     private static final int LOSS_PERCENT = 30;
     private static final int SUPERVISION_MILLIS = 50;
 
@@ -38,8 +41,11 @@ final class ChaosCluster implements AutoCloseable {
             Executors.newSingleThreadScheduledExecutor(DaemonThreads.factory("supervisor"));
     private final Future<?> supervision;
 
-    ChaosCluster(TestClusterSpec spec, DaemonSetup setup) throws IOException {
-        cluster = TestCluster.openWith(spec, setup);
+    private boolean hasTables;
+
+    /** Takes over a cluster with disks, or its control. */
+    ChaosCluster(TestCluster cluster) {
+        this.cluster = cluster;
         cluster.masters().names().forEach(name -> hosts.put(name, SupervisedHost.ofMaster(cluster, name)));
         for (DatabaseServer server : cluster.servers().group().servers()) {
             hosts.put(server.name(), SupervisedHost.ofMember(cluster, (ChildServer) server));
@@ -59,6 +65,27 @@ final class ChaosCluster implements AutoCloseable {
 
     TestCluster cluster() {
         return cluster;
+    }
+
+    /** Creates the tables of the {@link BackgroundJobs}, and waits until each member has them. */
+    void createTables() throws IOException {
+        DatabaseServer primary = cluster.hasArbiter()
+                ? cluster.awaitPrimary(SETUP_TIMEOUT)
+                : cluster.servers().group().primary();
+        new LoadGenerator(cluster.topology().clientHost()).createTables(primary.address());
+        hasTables = true;
+        String expected = tableChecksums(primary);
+        for (DatabaseServer server : cluster.servers().group().servers()) {
+            Polling.await(server + " has the tables", SETUP_TIMEOUT)
+                    .pollInterval(Duration.ofMillis(500))
+                    .ignoreException(IOException.class)
+                    .until(() -> tableChecksums(server), expected::equals);
+        }
+    }
+
+    /** Continues a summary of a server's data; empty without those tables. */
+    String tableChecksums(DatabaseServer server) throws IOException {
+        return hasTables ? ", sysbench tables " + LoadGenerator.checksums((SqlServer) server) : "";
     }
 
     /** True if all processes of the other hosts run. Throws if one could not be started. */
@@ -150,7 +177,9 @@ final class ChaosCluster implements AutoCloseable {
 
     /** As {@code conf/mysql-stop.conf} does, whose failure does not prevent the stop either. */
     private void disconnectMysqlClients(String name, Consumer<String> notes) {
-        if (!cluster.masters().names().contains(name) && cluster.database(name) instanceof MysqlServer server) {
+        if (cluster.hasArbiter()
+                && !cluster.masters().names().contains(name)
+                && cluster.database(name) instanceof MysqlServer server) {
             try {
                 server.executeAsRoot("SET GLOBAL offline_mode=1");
             } catch (SQLException e) {
@@ -179,7 +208,7 @@ final class ChaosCluster implements AutoCloseable {
         return Objects.requireNonNull(hosts.get(name), name);
     }
 
-    /** Kills everything on the hosts, including hooks and the programs of a rebuild. Keeps the files. */
+    /** Kills everything on the hosts, including hooks and the programs of a rebuild. Keeps the logs. */
     @Override
     public void close() throws IOException {
         supervisor.shutdown();

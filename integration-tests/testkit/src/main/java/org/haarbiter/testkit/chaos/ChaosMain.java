@@ -18,11 +18,13 @@ import java.util.concurrent.ExecutionException;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.haarbiter.testkit.Checkout;
+import org.haarbiter.testkit.FlushDelay;
 import org.haarbiter.testkit.VirtualNetwork;
 import org.haarbiter.testkit.chaos.EpisodeGenerator.Episode;
 import org.haarbiter.testkit.cluster.DaemonSetup;
 import org.haarbiter.testkit.cluster.EnumNames;
 import org.haarbiter.testkit.cluster.SiteClients;
+import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
 import org.haarbiter.testkit.cluster.TestClusterSpec.Engine;
 import org.haarbiter.testkit.cluster.TestTopology;
@@ -38,6 +40,10 @@ public final class ChaosMain implements Callable<Integer> {
     private static final List<String> ENGINES = List.of("mysql", "mariadb", "redis");
     private static final int MAX_MINUTES = 24 * 60;
     private static final int MAX_PAUSES = 10_000;
+    private static final int MAX_SYSBENCH_RATE = 20_000;
+
+    /** Each request has a thread until it times out. */
+    private static final int MAX_REQUEST_RATE = 200;
 
     /** After this many in a row, the machine or the build is broken. */
     private static final int MAX_ERRORS = 3;
@@ -74,6 +80,18 @@ public final class ChaosMain implements Callable<Integer> {
 
     @Option(names = "--ha-client")
     private boolean haClient;
+
+    @Option(names = "--requests")
+    private int requestRate;
+
+    @Option(names = "--sysbench")
+    private int sysbenchRate;
+
+    @Option(names = "--batch-job")
+    private boolean batchJob;
+
+    @Option(names = "--control")
+    private boolean control;
 
     private final Map<String, Integer> verdicts = new TreeMap<>();
     private @Nullable SoakPlan soak;
@@ -170,8 +188,21 @@ public final class ChaosMain implements Callable<Integer> {
                 "--query-timeout must be 0 to 9, below the clients' socket timeout, got " + queryTimeoutSeconds()
                         + ".");
         require(
-                !engine.equals("redis") || (givenQueryTimeoutSeconds == null && !automaticRebuilds && !haClient),
-                "--query-timeout, --automatic-rebuilds and --ha-client need mysql or mariadb, got redis.");
+                !engine.equals("redis")
+                        || (givenQueryTimeoutSeconds == null
+                                && !automaticRebuilds
+                                && !haClient
+                                && !clients().needsTables()),
+                "--query-timeout, --automatic-rebuilds, --ha-client, --sysbench and --batch-job need mysql or mariadb, got redis.");
+        require(
+                requestRate >= 0 && requestRate <= MAX_REQUEST_RATE,
+                "--requests must be 0 to " + MAX_REQUEST_RATE + ", got " + requestRate + ".");
+        require(
+                sysbenchRate >= 0 && sysbenchRate <= MAX_SYSBENCH_RATE,
+                "--sysbench must be 0 to " + MAX_SYSBENCH_RATE + ", got " + sysbenchRate + ".");
+        require(
+                !control || (soakPauses == null && enduranceMinutes == null && !haClient),
+                "--control runs no arbiter, so it excludes --soak, --endurance and --ha-client.");
         List<Episode> given =
                 soakPauses == null ? givenEpisodes.stream().map(this::parse).toList() : planSoak(soakPauses);
         VirtualNetwork.unavailableReason().ifPresent(reason -> require(false, reason));
@@ -202,6 +233,10 @@ public final class ChaosMain implements Callable<Integer> {
 
     private boolean hasAutomaticRebuilds() {
         return automaticRebuilds || (enduranceMinutes != null && !engine.equals("redis"));
+    }
+
+    private ClientOptions clients() {
+        return new ClientOptions(queryTimeoutSeconds(), haClient, requestRate, sysbenchRate, batchJob);
     }
 
     private int queryTimeoutSeconds() {
@@ -236,16 +271,21 @@ public final class ChaosMain implements Callable<Integer> {
             if (endurance != null) {
                 endurance.beforeEpisode(current.cluster());
             }
-            EpisodeRunner runner = new EpisodeRunner(
-                    current,
-                    episode.faults(),
-                    leaders.isEmpty() ? null : leaders.get((episodes - 1) % leaders.size()),
-                    hasAutomaticRebuilds()
-                            || engine.equals("redis")
-                            || episode.sites().stream().distinct().count() > 1,
-                    soak);
-            layout = runner.layoutOptions();
-            result = runner.run(episodes * SiteClients.IDS_PER_RUN, queryTimeoutSeconds(), haClient);
+            long firstId = episodes * SiteClients.IDS_PER_RUN;
+            if (control) {
+                result = new ControlEpisode(current).run(episode.faults(), firstId, clients());
+            } else {
+                EpisodeRunner runner = new EpisodeRunner(
+                        current,
+                        episode.faults(),
+                        leaders.isEmpty() ? null : leaders.get((episodes - 1) % leaders.size()),
+                        hasAutomaticRebuilds()
+                                || engine.equals("redis")
+                                || episode.sites().stream().distinct().count() > 1,
+                        soak);
+                layout = runner.layoutOptions();
+                result = runner.run(firstId, clients());
+            }
             consecutiveErrors = 0;
         } catch (IOException | ExecutionException | RuntimeException e) {
             StringWriter trace = new StringWriter();
@@ -284,7 +324,9 @@ public final class ChaosMain implements Callable<Integer> {
             lines.add("logs: " + WorkDirectories.saveLogs(workDir, directory));
             lines.add("repeat: scripts/chaos.sh --engine " + engine + " " + options
                     + (givenQueryTimeoutSeconds != null ? " --query-timeout " + givenQueryTimeoutSeconds : "")
-                    + (hasAutomaticRebuilds() ? " --automatic-rebuilds" : "") + (haClient ? " --ha-client" : ""));
+                    + (hasAutomaticRebuilds() ? " --automatic-rebuilds" : "")
+                    + clients().additionalClients() + (control ? " --control" : "") + " --flush-millis "
+                    + FlushDelay.CONFIGURED.millis());
         }
         String text = String.join("\n    ", lines);
         System.out.println(text);
@@ -299,15 +341,21 @@ public final class ChaosMain implements Callable<Integer> {
         if (current == null || !current.cluster().spec().memberSites().equals(episode.sites())) {
             closeCluster();
             workDir = WorkDirectories.createTemporary("ha-arbiter-chaos-");
-            current = new ChaosCluster(
-                    TestClusterSpec.withProductDefaults(
+            TestClusterSpec spec = TestClusterSpec.withProductDefaults(
                             EnumNames.parse(Engine.class, engine),
                             episode.sites(),
                             workDir,
                             (hasAutomaticRebuilds() ? "rebuild: {policy: automatic}\n" : "")
-                                    + (endurance == null ? "" : EnduranceRun.MASTER_SETTINGS)),
-                    endurance == null ? DaemonSetup.NONE : endurance);
+                                    + (endurance == null ? "" : EnduranceRun.MASTER_SETTINGS))
+                    .withDisks(true);
+            current = new ChaosCluster(
+                    control
+                            ? TestCluster.openControl(spec, true)
+                            : TestCluster.openWith(spec, endurance == null ? DaemonSetup.NONE : endurance));
             chaos = current;
+            if (clients().needsTables()) {
+                current.createTables();
+            }
         }
         return current;
     }

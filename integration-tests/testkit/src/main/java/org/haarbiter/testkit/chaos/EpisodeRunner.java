@@ -20,6 +20,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -58,7 +59,7 @@ final class EpisodeRunner {
     private static final Duration REDUNDANCY_TIMEOUT = Duration.ofMinutes(2);
 
     /** Longer than a lease, during which a doomed primary still writes and a stale report still looks healthy. */
-    private static final Duration SETTLING_TIME = Duration.ofSeconds(4);
+    static final Duration SETTLING_TIME = Duration.ofSeconds(4);
 
     /** A pause is over when it is healed, so the soak test waits only until the reports from before it are stale. */
     private static final Duration SOAK_SETTLING_TIME = Duration.ofMillis(1_500);
@@ -67,7 +68,7 @@ final class EpisodeRunner {
     private static final long INCIDENT_GAP_MILLIS = 30_000;
 
     private static final Duration POLL_INTERVAL = Duration.ofMillis(250);
-    private static final int WARM_UP_WRITES = 20;
+    static final int WARM_UP_WRITES = 20;
 
     /** The default of {@code redis.max-lag-millis}. */
     private static final long REDIS_MAX_LOSS_MILLIS = 10_000;
@@ -186,25 +187,30 @@ final class EpisodeRunner {
                 + " --leader " + roles.masters().get(0);
     }
 
-    /** Runs the episode, with the write IDs from {@code firstId}. With {@code haClient}, the {@link SiteBanks} run too. */
-    Result run(long firstId, int queryTimeoutSeconds, boolean haClient)
-            throws IOException, InterruptedException, ExecutionException {
+    /** Runs the episode, with the write IDs from {@code firstId}. */
+    Result run(long firstId, ClientOptions options) throws IOException, InterruptedException, ExecutionException {
         SharedCounter counter = SharedCounter.create(cluster.database(before.primary()), firstId);
-        SiteBanks banks = haClient ? SiteBanks.start(cluster, cluster.server(before.primary())) : SiteBanks.NONE;
-        SiteClients clients = SiteClients.startApplications(cluster, firstId, counter, queryTimeoutSeconds);
+        SiteBanks banks =
+                options.haClient() ? SiteBanks.start(cluster, cluster.server(before.primary())) : SiteBanks.NONE;
+        SiteClients clients = SiteClients.startApplications(
+                cluster, firstId, counter, options.queryTimeoutSeconds(), options.requestRate());
         List<Long> serverPids = chaos.serverPids();
         double outageMillis;
         try (clients;
-                banks) {
+                banks;
+                BackgroundJobs jobs = new BackgroundJobs(cluster, options)) {
             clients.awaitMoreWrites(WARM_UP_WRITES, START_TIMEOUT);
             banks.awaitCommits(WARM_UP_WRITES, START_TIMEOUT);
-            injectFaults();
+            timeline.start();
+            runConcurrently(faults, fault -> () -> inject(fault));
             awaitRecovery(clients);
+            notes.addAll(jobs.finish());
             outageMillis = timeline.finish(clients.acks());
             if (violations.isEmpty() && unhealed.isEmpty()) {
                 addFirst(Kind.STUCK, banks.checkServed(RESUME_TIMEOUT));
             }
         }
+        clients.describeRequests().ifPresent(notes::add);
         chaos.takeUnexpectedExits().forEach(exit -> violations.add(new Violation(Kind.CRASHED, exit)));
         RunVerifier verifier = new RunVerifier(cluster, clients, before);
         GroupView after = cluster.api().group(TestCluster.GROUP);
@@ -217,7 +223,7 @@ final class EpisodeRunner {
         Set<Long> stored = clients.acks().stream().map(Acknowledgement::id).collect(Collectors.toSet());
         try {
             stored = checkData(verifier, after, clients, counter, firstId);
-            if (haClient && after != null) {
+            if (options.haClient() && after != null) {
                 addFirst(Kind.FALSE_CLAIM, banks.verify(cluster.server(after.primary()), notes::add));
             }
         } catch (IOException e) {
@@ -296,14 +302,14 @@ final class EpisodeRunner {
                 .collect(Collectors.joining("\n"));
     }
 
-    /** Returns when all faults have begun, and all but the lasting ones are healed. */
-    private void injectFaults() throws InterruptedException, ExecutionException {
+    /** Injects each fault on a thread of its own, and waits for all threads. */
+    static void runConcurrently(
+            List<ScheduledFault> faults, Function<ScheduledFault, Callable<ScheduledFault>> injection)
+            throws InterruptedException, ExecutionException {
         ExecutorService executor = Executors.newCachedThreadPool(DaemonThreads.factory("fault"));
-        timeline.start();
         try {
-            for (Future<ScheduledFault> done : executor.invokeAll(faults.stream()
-                    .<Callable<ScheduledFault>>map(fault -> () -> inject(fault))
-                    .toList())) {
+            for (Future<ScheduledFault> done :
+                    executor.invokeAll(faults.stream().map(injection).toList())) {
                 done.get();
             }
         } finally {
@@ -313,7 +319,11 @@ final class EpisodeRunner {
 
     private ScheduledFault inject(ScheduledFault fault) throws IOException, InterruptedException {
         List<String> hosts = roles.hosts(fault.target());
-        Thread.sleep(fault.startMillis());
+        if (fault.startsWhenSettled()) {
+            awaitSyncSetWithout(roles.lostHosts(faults.subList(0, faults.indexOf(fault)), before.primary()));
+        } else {
+            Thread.sleep(fault.startMillis());
+        }
         if (faults.indexOf(fault) > 0) {
             firstFaultAloneUntilMillis.accumulateAndGet(System.currentTimeMillis(), Math::min);
             beginIncident(faults.indexOf(fault));
@@ -325,13 +335,24 @@ final class EpisodeRunner {
             injected.close();
             ended.run();
         };
-        if (fault.isLasting()) {
-            unhealed.add(repair);
-        } else {
-            Thread.sleep(fault.durationMillis());
-            repair.close();
-        }
+        fault.healWhenDue(repair, unhealed);
         return fault;
+    }
+
+    private void awaitSyncSetWithout(Set<String> lostHosts) {
+        cluster.api()
+                .await(
+                        TestCluster.GROUP,
+                        "has a sync set without " + lostHosts,
+                        RESUME_TIMEOUT,
+                        group -> isHealthyExcept(group, lostHosts)
+                                && group.members().stream()
+                                        .filter(member -> lostHosts.contains(member.name()))
+                                        .noneMatch(MemberView::healthy)
+                                && syncReplicas(group).stream()
+                                        .map(MemberView::name)
+                                        .noneMatch(lostHosts::contains)
+                                && (!cluster.spec().engine().isSql() || primaryCountsSyncSet(group)));
     }
 
     /** Reads the guarantees again before a fault that comes long after the others, unless those have changed the roles. */
@@ -546,7 +567,7 @@ final class EpisodeRunner {
                         primary,
                         replicas,
                         server -> client.summary(server) + ", counter hash "
-                                + counter.read(server).hashCode()));
+                                + counter.read(server).hashCode() + chaos.tableChecksums(server)));
         Set<Long> stored = client.storedIds(primary, firstId);
         List<Acknowledgement> durable = clients.acks().stream()
                 .filter(ack -> cluster.spec().engine().isSql() || stored.contains(ack.id()))

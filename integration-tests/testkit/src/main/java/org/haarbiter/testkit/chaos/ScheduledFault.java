@@ -1,5 +1,7 @@
 package org.haarbiter.testkit.chaos;
 
+import java.io.Closeable;
+import java.io.IOException;
 import java.math.BigDecimal;
 import java.util.List;
 import java.util.Locale;
@@ -12,7 +14,7 @@ import org.haarbiter.testkit.cluster.EnumNames;
  * One fault of an episode. Its text is {@code KIND:TARGET@START+SECONDS}, such as {@code isolate:primary@0.25+4} or
  * {@code power-off:site@0+never}.
  *
- * @param startMillis from the start of the episode
+ * @param startMillis from the start of the episode, or {@link #SETTLED}
  * @param durationMillis the time until it is healed, {@link #HOLD} or {@link #NEVER}
  */
 record ScheduledFault(Kind kind, Target target, long startMillis, long durationMillis) {
@@ -21,9 +23,12 @@ record ScheduledFault(Kind kind, Target target, long startMillis, long durationM
     /** The fault is healed once the group has recovered despite it. */
     static final long HOLD = -2;
 
+    /** The fault begins once the sync set has no member that an earlier, lasting fault has hit. Later than any time. */
+    static final long SETTLED = Long.MAX_VALUE;
+
     private static final String SECONDS = "\\d{1,3}(?:\\.\\d{1,3})?";
     private static final Pattern TEXT =
-            Pattern.compile("([a-z-]+):([a-z0-9-]+)@(" + SECONDS + ")\\+(never|hold|" + SECONDS + ")");
+            Pattern.compile("([a-z-]+):([a-z0-9-]+)@(settled|" + SECONDS + ")\\+(never|hold|" + SECONDS + ")");
 
     /** What happens. The documentation's table of faults describes each. */
     enum Kind {
@@ -130,7 +135,7 @@ record ScheduledFault(Kind kind, Target target, long startMillis, long durationM
         return new ScheduledFault(
                 EnumNames.parse(Kind.class, parts.group(1)),
                 EnumNames.parse(Target.class, parts.group(2)),
-                millis(parts.group(3)),
+                parts.group(3).equals("settled") ? SETTLED : millis(parts.group(3)),
                 switch (parts.group(4)) {
                     case "never" -> NEVER;
                     case "hold" -> HOLD;
@@ -141,6 +146,29 @@ record ScheduledFault(Kind kind, Target target, long startMillis, long durationM
     /** Parses the faults of an episode, which are separated by commas. */
     static List<ScheduledFault> parseAll(String text) {
         return Stream.of(text.split(",", -1)).map(ScheduledFault::parse).toList();
+    }
+
+    boolean startsWhenSettled() {
+        return startMillis == SETTLED;
+    }
+
+    /** True if the fault hits or needs a master or an agent, and nothing else. */
+    boolean needsArbiter() {
+        return target == Target.LEADER
+                || target == Target.FOLLOWER
+                || kind == Kind.KILL_AGENT
+                || kind == Kind.SWITCHOVER
+                || kind == Kind.CUT_MASTERS;
+    }
+
+    /** Waits for the fault's duration and runs its repair, or adds the repair of a lasting fault to {@code unhealed}. */
+    void healWhenDue(Closeable repair, List<Closeable> unhealed) throws IOException, InterruptedException {
+        if (isLasting()) {
+            unhealed.add(repair);
+        } else {
+            Thread.sleep(durationMillis);
+            repair.close();
+        }
     }
 
     boolean isPermanent() {
@@ -159,7 +187,7 @@ record ScheduledFault(Kind kind, Target target, long startMillis, long durationM
 
     @Override
     public String toString() {
-        return label(kind) + ":" + label(target) + "@" + seconds(startMillis) + "+"
+        return label(kind) + ":" + label(target) + "@" + (startsWhenSettled() ? "settled" : seconds(startMillis)) + "+"
                 + (isPermanent() ? "never" : isLasting() ? "hold" : seconds(durationMillis));
     }
 

@@ -14,6 +14,7 @@ import org.haarbiter.testkit.ChildServer;
 import org.haarbiter.testkit.MysqlServer;
 import org.haarbiter.testkit.VirtualNetwork;
 import org.haarbiter.testkit.cluster.TestCluster;
+import org.haarbiter.testkit.cluster.TestDisks;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -52,6 +53,7 @@ final class SupervisedHost {
     }
 
     private final VirtualNetwork.Node node;
+    private final TestDisks disks;
     private final Service main;
     private final @Nullable Service agent;
     private final List<String> unexpectedExits = new ArrayList<>();
@@ -60,17 +62,21 @@ final class SupervisedHost {
     private int hangs;
     private long hungPid;
 
-    private SupervisedHost(VirtualNetwork.Node node, ChildProcess main, @Nullable Service agent) {
-        this.node = node;
+    private SupervisedHost(TestCluster cluster, String name, ChildProcess main, @Nullable Service agent) {
+        this.node = cluster.topology().node(name);
+        this.disks = cluster.disks();
         this.main = new Service(main, Duration.ofSeconds(1));
         this.agent = agent;
     }
 
     static SupervisedHost ofMaster(TestCluster cluster, String name) {
-        return new SupervisedHost(cluster.topology().node(name), cluster.master(name), null);
+        return new SupervisedHost(cluster, name, cluster.master(name), null);
     }
 
     static SupervisedHost ofMember(TestCluster cluster, ChildServer server) {
+        if (!cluster.hasArbiter()) {
+            return new SupervisedHost(cluster, server.name(), server.process(), null);
+        }
         VirtualNetwork.Node node = cluster.topology().node(server.name());
         Path config = cluster.agents().configFile(server.name());
         Path log = config.resolveSibling("hooks.log");
@@ -81,7 +87,7 @@ final class SupervisedHost {
                 node,
                 List.of("env", "SERVICE_RESULT=signal", launcher, "fence-after-stop", "--config", config.toString()),
                 log);
-        SupervisedHost host = new SupervisedHost(node, server.process(), agent);
+        SupervisedHost host = new SupervisedHost(cluster, server.name(), server.process(), agent);
         if (server instanceof MysqlServer) {
             host.main.hook = new ChildProcess(
                     "start hook",
@@ -215,11 +221,12 @@ final class SupervisedHost {
         };
     }
 
-    /** Kills all processes. The caller drops the host's packets first. Unlike a real power cut, this loses no unsynced data. */
+    /** Kills all processes, and discards the unsynced pages. The caller drops the host's packets first. */
     synchronized Closeable powerOff() throws IOException {
         powerCuts++;
         services().forEach(SupervisedHost::killProcess);
         node.signalAll("KILL");
+        disks.powerOff(node.name());
         main.hookDue = true;
         if (agent != null) {
             // No stop hook runs at boot.
@@ -232,7 +239,9 @@ final class SupervisedHost {
                 for (Service service : services()) {
                     service.process.awaitExit(EXIT_TIMEOUT);
                 }
-                powerCuts--;
+                if (--powerCuts == 0) {
+                    disks.powerOn(node.name());
+                }
             }
         };
     }

@@ -4,6 +4,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
+import java.util.Optional;
 import java.util.TreeMap;
 import org.haarbiter.testkit.ClientBehavior;
 import org.haarbiter.testkit.DataClient;
@@ -31,6 +32,7 @@ public final class SiteClients implements AutoCloseable {
     private static final int WAIT_MILLIS = 500;
     private static final String WAIT_SUFFIX = ", waiting for a replica";
 
+    private static final String REQUESTS = "requests";
     private static final int APPLICATION_CONNECTIONS = 3;
     private static final int APPLICATION_WRITES_PER_SECOND = 15;
 
@@ -75,16 +77,17 @@ public final class SiteClients implements AutoCloseable {
      * with {@code WAIT}), one increments the counter in transactions through the DNS name, and one reads.
      *
      * @param queryTimeoutSeconds as in {@link ClientBehavior}
+     * @param requestsPerSecond the rate of a further application in the north, as in {@link WriteWorkload#startOpenLoop}; 0 for none
      */
     public static SiteClients startApplications(
-            TestCluster cluster, long firstId, SharedCounter counter, int queryTimeoutSeconds) {
+            TestCluster cluster, long firstId, SharedCounter counter, int queryTimeoutSeconds, int requestsPerSecond) {
         SiteClients clients = new SiteClients();
         boolean redis = cluster.spec().engine() == TestClusterSpec.Engine.REDIS;
         DataClient plain = cluster.servers().dataClient();
         DataClient inserts = (redis ? DataClient.redisWithWait(WAIT_REPLICAS, WAIT_MILLIS) : plain)
                 .with(ClientBehavior.application(queryTimeoutSeconds, null));
         DataClient transactions = plain.with(ClientBehavior.application(queryTimeoutSeconds, counter));
-        long idsPerWriter = IDS_PER_RUN / TestTopology.CLIENT_SITES.size() / 2;
+        long idsPerWriter = IDS_PER_RUN / (2L * TestTopology.CLIENT_SITES.size() + 1);
         long nextId = firstId;
         for (String site : TestTopology.CLIENT_SITES) {
             WriteWorkload.Config config = new WriteWorkload.Config(
@@ -107,6 +110,19 @@ public final class SiteClients implements AutoCloseable {
                     cluster.dns().writeTarget(),
                     config.withFirstId(nextId + idsPerWriter).withClient(transactions));
             nextId += 2 * idsPerWriter;
+        }
+        if (requestsPerSecond > 0) {
+            WriteWorkload.DnsName target = cluster.dns().writeTarget();
+            WriteWorkload.Config config = WriteWorkload.Config.of(1, requestsPerSecond)
+                    .withLongTimeouts()
+                    .withFirstId(nextId)
+                    .withHost(cluster.topology().clientHost("north"))
+                    .withClient(plain);
+            clients.writeClients.add(new WriteClient(
+                    REQUESTS,
+                    new Writer(nextId, nextId + idsPerWriter),
+                    target,
+                    WriteWorkload.startOpenLoop(target, config)));
         }
         clients.startReaders(cluster, APPLICATION_WRITES_PER_SECOND);
         return clients;
@@ -214,6 +230,16 @@ public final class SiteClients implements AutoCloseable {
 
     private List<WriteWorkload> workloads() {
         return writeClients.stream().map(WriteClient::workload).toList();
+    }
+
+    /** What the application without a pool has seen, in one line; empty if there is none. */
+    public Optional<String> describeRequests() {
+        return writeClients.stream()
+                .filter(client -> client.name().equals(REQUESTS))
+                .map(WriteClient::workload)
+                .map(workload -> REQUESTS + ": " + workload.history().acks().size() + " succeeded; errors: "
+                        + workload.failures())
+                .findFirst();
     }
 
     /** The errors that the clients encountered, for diagnostics. */
