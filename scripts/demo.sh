@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Demonstrates a failover on real servers: three masters, a group of four database servers (or two clusters) in two sites, BIND, and a client
-# that writes continuously through the DNS name. It injects a fault into the primary, and prints the timeline, the client's outage and any
+# Demonstrates a failover on real servers: three masters, a group of three database servers (or two clusters), BIND, and a client
+# that writes continuously through the DNS name. It injects a fault into the primary, and prints the client's outage and any
 # lost acknowledged writes. Everything runs on loopback and is removed at the end.
 set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/prepare.sh"
@@ -8,16 +8,21 @@ set -euo pipefail
 usage() {
   cat <<'EOF'
 usage: scripts/demo.sh [--engine mysql|mariadb|redis|elasticsearch] [--fault kill|hang|partition|power-loss|switchover]
-                       [--wait REPLICAS] [--json] [--keep]
+                       [--wait REPLICAS] [--heavy] [--verbose] [--json] [--keep]
        scripts/demo.sh --workload member [--light] [--fault kill|hang|partition|site|redis|broker|elasticsearch] [--json] [--keep]
        scripts/demo.sh --workload migration [--json]
 
   --engine ENGINE    mysql (default), mariadb, redis or elasticsearch. With elasticsearch, each member is a cluster.
+                     Without this option, the demo uses MariaDB if MySQL cannot be installed or started.
   --fault FAULT      kill (SIGKILL; default), hang (SIGSTOP), partition (isolates the primary's host; needs root),
                      power-loss (the host disappears with its agent; needs root), or
                      switchover (no fault: hactl moves the primary).
   --wait REPLICAS    With redis, the client waits after each write until this many replicas have it (WAIT). Otherwise
                      Redis acknowledges unreplicated writes, which a failover can lose.
+  --heavy            Four servers in two sites and 1,000 writes a second, instead of the README's three servers in one site and 200.
+                     With mysql or mariadb, an application also makes 100 bank transfers a second through ha-client. This
+                     saturates two cores, so the replicas lag and the outage is longer.
+  --verbose          Also print the group's state, what the agents observed, and the time of each phase.
   --json             Print a JSON object as the last line: the conditions, outage_ms, phases_ms, acked, lost, two_writers_ms.
   --workload member  Run the member service instead of a plain client, with a cache in each of two sites, two search clusters
                      and RocketMQ (docs/member-service/tutorial.md). At the end, its clients' ledger is compared with all
@@ -34,6 +39,7 @@ EOF
 }
 
 engine=mysql
+may_fall_back=true
 servers=(bind)
 program=Demo
 light=false
@@ -42,7 +48,7 @@ while [ $# -gt 0 ]; do
   case $1 in
     --engine | --fault | --wait)
       [ $# -ge 2 ] || die "$1 needs a value (see --help)"
-      [ "$1" = --engine ] && engine=$2
+      [ "$1" = --engine ] && engine=$2 may_fall_back=false
       arguments+=("$1" "$2")
       shift
       ;;
@@ -55,7 +61,7 @@ while [ $# -gt 0 ]; do
       shift
       ;;
     --light) light=true ;;
-    --json | --keep) arguments+=("$1") ;;
+    --json | --keep | --heavy | --verbose) arguments+=("$1") ;;
     -h | --help)
       usage
       exit 0
@@ -65,7 +71,9 @@ while [ $# -gt 0 ]; do
   shift
 done
 case $engine in mysql | mariadb | redis | elasticsearch) ;; *) die "--engine $engine: must be mysql, mariadb, redis or elasticsearch" ;; esac
-if $light; then
+if [[ $program != Demo && " ${arguments[*]} " =~ \ (--engine|--wait|--heavy|--verbose)\  ]]; then
+  die "${BASH_REMATCH[1]} cannot be combined with --workload (see --help)"
+elif $light; then
   [ "$program" = MemberDemo ] || die "--light needs --workload member"
   arguments+=(--light)
 elif [ "$program" = MemberDemo ]; then
@@ -82,5 +90,25 @@ if [ "$program" = Demo ]; then
   package=demo
   [ "$engine" = elasticsearch ] || module=testkit
 fi
-install_and_build "$module" "$engine" "${servers[@]}"
-run_java "$module" "org.haarbiter.$package.$program" ${arguments[@]+"${arguments[@]}"}
+
+# run_demo OPTION...
+run_demo() { run_java "$module" "org.haarbiter.$package.$program" "${arguments[@]}" "$@"; }
+
+if [ "$program" != Demo ] || ! $may_fall_back; then
+  install_and_build "$module" "$engine" "${servers[@]}"
+  run_demo
+  exit
+fi
+
+install_and_build "$module" "${servers[@]}"
+if "$home/scripts/install-servers.sh" mysql; then
+  status=0
+  run_demo || status=$?
+  # Demo.SERVERS_DID_NOT_START. Another engine must not hide any other failure.
+  [ "$status" = 3 ] || exit "$status"
+  say "MySQL could not be started, so the demo uses MariaDB. On Ubuntu, AppArmor confines an installed MySQL to its own directories."
+else
+  say "MySQL could not be installed, so the demo uses MariaDB."
+fi
+"$home/scripts/install-servers.sh" mariadb
+run_demo --engine mariadb

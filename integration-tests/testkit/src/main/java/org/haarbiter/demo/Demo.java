@@ -15,9 +15,11 @@ import java.util.stream.Collectors;
 import org.awaitility.core.ConditionTimeoutException;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.testkit.BankApplication;
+import org.haarbiter.testkit.BaseSettings;
 import org.haarbiter.testkit.DataClient;
 import org.haarbiter.testkit.DatabaseServer;
 import org.haarbiter.testkit.MysqlServer;
+import org.haarbiter.testkit.ReplicatedGroup;
 import org.haarbiter.testkit.SqlServer;
 import org.haarbiter.testkit.VirtualNetwork;
 import org.haarbiter.testkit.cluster.ArbiterSystem;
@@ -39,7 +41,10 @@ import picocli.CommandLine.Option;
         mixinStandardHelpOptions = true,
         description = "Injects a fault into a real primary and shows the failover.")
 public final class Demo implements Callable<Integer> {
-    private static final int WRITES_PER_SECOND = 1_000;
+    /** The load of the README's figures. */
+    private static final int WRITES_PER_SECOND = 200;
+
+    private static final int HEAVY_WRITES_PER_SECOND = 1_000;
     private static final int TRANSFERS_PER_SECOND = 100;
     private static final int ACCOUNTS = 1_000;
     /** The write rate for Elasticsearch. It is low because all nodes share this machine's CPUs with the client. */
@@ -56,6 +61,9 @@ public final class Demo implements Callable<Integer> {
 
     /** The default timing profile, so that the demo shows out-of-the-box behavior. */
     private static final String PROFILE = "normal";
+
+    /** The exit code after which {@code demo.sh} may try another engine. */
+    private static final int SERVERS_DID_NOT_START = 3;
 
     private static final Duration START_TIMEOUT = Duration.ofSeconds(90);
 
@@ -78,6 +86,12 @@ public final class Demo implements Callable<Integer> {
             paramLabel = "REPLICAS",
             description = "redis: the client waits for this many replicas after each write")
     private int waitReplicas;
+
+    @Option(names = "--heavy", description = "four servers in two sites, five times the writes, and an application")
+    private boolean heavy;
+
+    @Option(names = "--verbose", description = "also print the group, the observations and the phases")
+    private boolean verbose;
 
     @Option(names = "--json", description = "print the results as one JSON object on the last line")
     private boolean json;
@@ -122,26 +136,48 @@ public final class Demo implements Callable<Integer> {
                     + VirtualNetwork.unavailableReason().get());
             return 1;
         }
-        Path workDir = WorkDirectories.createTemporary("ha-arbiter-demo-");
-        log("work directory: " + workDir);
-        boolean elasticsearch = engine == TestClusterSpec.Engine.ELASTICSEARCH;
-        if (elasticsearch && separateHosts) {
-            System.err.println("--fault " + fault.label()
-                    + ": not supported with elasticsearch, whose nodes share one network namespace");
+        if (engine == TestClusterSpec.Engine.ELASTICSEARCH && (separateHosts || heavy)) {
+            System.err.println((heavy ? "--heavy" : "--fault " + fault.label())
+                    + ": not supported with elasticsearch, whose nodes share one host");
             return CommandLine.ExitCode.USAGE;
         }
-        int rate = elasticsearch ? DOCUMENTS_PER_SECOND : WRITES_PER_SECOND;
-        log("starting BIND, 3 masters, and a group of "
-                + (elasticsearch
-                        ? "2 elasticsearch clusters, of 3 and 2 nodes, with an agent beside each node (takes a minute)"
-                        : "4 " + engine.label() + " servers with an agent beside each"));
+        Path workDir = WorkDirectories.createTemporary("ha-arbiter-demo-");
+        log("work directory: " + workDir);
+        log("starting BIND, 3 masters, and " + describeGroup() + ", with their agents");
         int exitCode;
-        try {
-            exitCode = run(workDir, separateHosts, elasticsearch, rate);
+        try (TestCluster cluster = TestCluster.open(clusterSpec(workDir))) {
+            exitCode = run(cluster);
+        } catch (ReplicatedGroup.ServerStartException e) {
+            System.err.println("==> the servers did not start: " + e.getMessage());
+            exitCode = SERVERS_DID_NOT_START;
         } catch (IOException | SQLException | RuntimeException e) {
             exitCode = reportFailure(e);
         }
         return finish(exitCode, workDir);
+    }
+
+    private TestClusterSpec clusterSpec(Path workDir) {
+        TestClusterSpec spec = TestClusterSpec.of(engine, workDir, fault.needsSeparateHosts())
+                .withProfile(PROFILE)
+                .withServerSettings(BaseSettings.ADOPTED)
+                .withDisks(fault == Fault.POWER_LOSS);
+        return heavy || engine == TestClusterSpec.Engine.ELASTICSEARCH
+                ? spec
+                : spec.withMembers(3).inOneSite();
+    }
+
+    private String describeGroup() {
+        if (engine == TestClusterSpec.Engine.ELASTICSEARCH) {
+            return "2 elasticsearch clusters of 3 and 2 nodes";
+        }
+        return (heavy ? "4 %s servers in two sites" : "3 %s servers in one site").formatted(engine.label());
+    }
+
+    private int writesPerSecond() {
+        if (engine == TestClusterSpec.Engine.ELASTICSEARCH) {
+            return DOCUMENTS_PER_SECOND;
+        }
+        return heavy ? HEAVY_WRITES_PER_SECOND : WRITES_PER_SECOND;
     }
 
     /** Prints why the demo has failed; returns the exit code. */
@@ -161,76 +197,53 @@ public final class Demo implements Callable<Integer> {
         return exitCode;
     }
 
-    private int run(Path workDir, boolean separateHosts, boolean elasticsearch, int rate)
-            throws IOException, SQLException, InterruptedException {
-        try (TestCluster cluster = TestCluster.open(
-                TestClusterSpec.of(engine, workDir, separateHosts).withProfile(PROFILE))) {
-            DatabaseServer primary = cluster.awaitPrimary(START_TIMEOUT);
-            log("the group was adopted: " + primary.name() + " (" + primary.address() + ") is primary, and "
-                    + cluster.dns().writeName() + " points to it");
-            // Wait for the replicas to connect. An Elasticsearch cluster cannot be promoted until it has been compared
-            // with the primary.
-            cluster.api().awaitRecovered(TestCluster.GROUP, cluster.spec().members(), START_TIMEOUT);
-            cluster.api().awaitStable();
+    private int run(TestCluster cluster) throws IOException, SQLException, InterruptedException {
+        DatabaseServer primary = cluster.awaitPrimary(START_TIMEOUT);
+        log("the group was adopted: " + primary.name() + " (" + primary.address() + ") is primary, and "
+                + cluster.dns().writeName() + " points to it");
+        // Wait for the replicas to connect. An Elasticsearch cluster cannot be promoted until it has been compared
+        // with the primary.
+        cluster.api().awaitRecovered(TestCluster.GROUP, cluster.spec().members(), START_TIMEOUT);
+        cluster.api().awaitStable();
+        if (verbose) {
             hactl(cluster, "status");
-            log("a probe writes " + rate + (engine.isSql() ? " rows" : elasticsearch ? " documents" : " keys")
-                    + " a second"
-                    + (waitReplicas > 0 ? ", each with WAIT " + waitReplicas + "," : "") + " through "
-                    + cluster.dns().writeName()
-                    + "; then: "
-                    + fault.label() + " " + primary.name());
-            FailoverRun.Result result;
-            Map<String, Object> applicationResult = Map.of();
-            try (BankApplication application = engine.isSql() ? startApplication(cluster) : null) {
-                long startNanos = System.nanoTime();
-                result = FailoverRun.run(
-                        cluster,
-                        new ArbiterSystem(cluster),
-                        new FailoverRun.Spec(
-                                fault, FailoverRun.Client.DNS, writeClient(cluster, waitReplicas), rate, 1));
-                if (application != null) {
-                    application.awaitCommits(1, START_TIMEOUT);
-                    applicationResult = summarize(application, startNanos, cluster.server(result.to()));
-                }
-            }
-            log("the switch and its write outage, as the arbiter logged them:");
-            hactl(cluster, "log", TestCluster.GROUP, "--limit", "1");
-            log("the group now:");
-            hactl(cluster, "group", "show", TestCluster.GROUP);
-            report(result);
-            if (engine.isSql()) {
-                log("the application (HikariCP with ha-client): " + applicationResult.get("application_outage_ms")
-                        + " ms without a commit; " + applicationResult.get("application_failures")
-                        + " failed transactions and queries, " + applicationResult.get("application_wrong_answers")
-                        + " wrong answers about a commit");
-            }
-            if (mayLoseWrites(engine, waitReplicas)) {
-                log("a Redis primary acknowledges before any replica has the write, so such a client can lose some;"
-                        + " one that writes with WAIT 1 doesn't (--wait 1)");
-            }
-            if (engine == TestClusterSpec.Engine.REDIS) {
-                log("Sentinel clients can query any of "
-                        + cluster.masters().sentinelAddresses().stream()
-                                .map(HostPort::toString)
-                                .collect(Collectors.joining(", "))
-                        + " for the primary of " + TestCluster.GROUP);
-            }
-            if (keep) {
-                keepRunning(cluster, workDir.resolve("repair"));
-            }
-            if (json) {
-                Map<String, Object> values = asJson(result);
-                values.putAll(applicationResult);
-                System.out.println(new ObjectMapper().writeValueAsString(values));
-            }
-            return (result.lost() == 0 || mayLoseWrites(engine, waitReplicas))
-                            && result.twoWritersMillis() == 0
-                            && applicationResult
-                                    .getOrDefault("application_wrong_answers", 0)
-                                    .equals(0)
-                    ? 0
-                    : 1;
         }
+        log("a client writes through that name" + (waitReplicas > 0 ? ", with WAIT " + waitReplicas : "") + "; then: "
+                + fault.label() + " " + primary.name());
+        FailoverRun.Result result;
+        Map<String, Object> applicationResult = Map.of();
+        try (BankApplication application = heavy && engine.isSql() ? startApplication(cluster) : null) {
+            long startNanos = System.nanoTime();
+            result = FailoverRun.run(
+                    cluster,
+                    new ArbiterSystem(cluster),
+                    new FailoverRun.Spec(
+                            fault, FailoverRun.Client.DNS, writeClient(cluster, waitReplicas), writesPerSecond(), 1));
+            if (application != null) {
+                application.awaitCommits(1, START_TIMEOUT);
+                applicationResult = summarize(application, startNanos, cluster.server(result.to()));
+            }
+        }
+        if (verbose) {
+            printDetails(cluster, result);
+        }
+        printSummary(cluster.spec().workDir(), result, applicationResult);
+        if (keep) {
+            keepRunning(cluster, cluster.spec().workDir().resolve("repair"));
+        }
+        if (json) {
+            Map<String, Object> values = asJson(result);
+            values.put("members", cluster.spec().members());
+            values.put("writes_per_second", writesPerSecond());
+            values.putAll(applicationResult);
+            System.out.println(new ObjectMapper().writeValueAsString(values));
+        }
+        boolean safe = (result.lost() == 0 || mayLoseWrites(engine, waitReplicas))
+                && result.twoWritersMillis() == 0
+                && applicationResult
+                        .getOrDefault("application_wrong_answers", 0)
+                        .equals(0);
+        return safe ? 0 : 1;
     }
 
     private BankApplication startApplication(TestCluster cluster) throws SQLException {
@@ -275,21 +288,50 @@ public final class Demo implements Callable<Integer> {
                 : Optional.empty();
     }
 
-    private static void report(FailoverRun.Result result) {
+    private static void printDetails(TestCluster cluster, FailoverRun.Result result)
+            throws IOException, InterruptedException {
+        log("the switch and its write outage, as the arbiter logged them:");
+        hactl(cluster, "log", TestCluster.GROUP, "--limit", "1");
+        log("the group now:");
+        hactl(cluster, "group", "show", TestCluster.GROUP);
         log("conditions: profile " + PROFILE + ", client " + result.client() + ", first failover of new processes");
         log("phases (ms): ");
         result.phases()
                 .forEach((phase, millis) -> System.out.printf(Locale.ROOT, "      %-28s %8.1f%n", phase, millis));
-        System.out.printf(
-                Locale.ROOT,
-                "==> %s -> %s: the probe's write outage was %.1f ms; %d writes acknowledged, %d lost; "
-                        + "two writers for %.1f ms%n",
-                result.from(),
-                result.to(),
-                result.outageMillis(),
-                result.acknowledged(),
-                result.lost(),
-                result.twoWritersMillis());
+    }
+
+    private void printSummary(Path workDir, FailoverRun.Result result, Map<String, Object> application)
+            throws IOException {
+        log(result.to() + " has replaced " + result.from() + (verbose ? "" : " (--verbose shows each step)"));
+        printRow(
+                "load",
+                writesPerSecond() + " writes a second, " + describeGroup() + ", "
+                        + WorkDirectories.describeStorage(workDir));
+        printRow(
+                "outage",
+                String.format(Locale.ROOT, "%.2f s without an acknowledged write", result.outageMillis() / 1_000));
+        printRow(
+                "lost writes",
+                result.lost() + " of " + result.acknowledged() + " acknowledged"
+                        + (mayLoseWrites(engine, waitReplicas)
+                                ? "; Redis can lose some unless the client waits for a replica (--wait 1)"
+                                : ""));
+        printRow(
+                "two writers",
+                result.twoWritersMillis() == 0
+                        ? "never"
+                        : String.format(Locale.ROOT, "for %.1f ms", result.twoWritersMillis()));
+        if (!application.isEmpty()) {
+            printRow(
+                    "application",
+                    application.get("application_outage_ms") + " ms without a commit, "
+                            + application.get("application_failures") + " failed transactions and queries, "
+                            + application.get("application_wrong_answers") + " wrong answers about a commit");
+        }
+    }
+
+    private static void printRow(String name, String value) {
+        System.out.printf("      %-13s%s%n", name, value);
     }
 
     static Map<String, Object> asJson(FailoverRun.Result result) {
@@ -324,6 +366,13 @@ public final class Demo implements Callable<Integer> {
         System.out.println(
                 "      touch " + repairFile + "    # starts the servers that have exited, and rebuilds diverged ones");
         log("the console: " + consoleUrl(cluster));
+        if (cluster.spec().engine() == TestClusterSpec.Engine.REDIS) {
+            log("Sentinel clients can query any of "
+                    + cluster.masters().sentinelAddresses().stream()
+                            .map(HostPort::toString)
+                            .collect(Collectors.joining(", "))
+                    + " for the primary of " + TestCluster.GROUP);
+        }
         while (true) {
             Thread.sleep(REPAIR_POLL_MILLIS);
             if (Files.deleteIfExists(repairFile)) {

@@ -32,6 +32,11 @@ public final class WorkDirectories {
         return hasSpace ? Files.createTempDirectory(memory, prefix) : Files.createTempDirectory(prefix);
     }
 
+    /** Says where the files of a work directory are, for the conditions of a measurement. */
+    public static String describeStorage(Path workDir) throws IOException {
+        return Files.getFileStore(workDir).type().equals("tmpfs") ? "data in memory" : "data on one shared disk";
+    }
+
     /** Creates a work directory that a shutdown hook deletes. */
     public static Path createTemporary(String prefix) throws IOException {
         return deleteAtExit(create(prefix));
