@@ -9,6 +9,7 @@ usage() {
 usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasticsearch]
                                  [--fault kill|hang|partition|power-loss|switchover] [--client dns|vip|any|sentinel] [--members N] [--rate WRITES_PER_SECOND] [--wait REPLICAS]
                                  [--profile fast|normal|wan] [--warm] [--nodes N] [--embedded-dns] [--baseline script|containers] [--watchers N] [--json]
+       scripts/bench.sh overhead [--engine mysql,mariadb,redis] [--seconds N] [--rounds N] [--work DIRECTORY] [--json]
        scripts/bench.sh applications [--engine mysql|mariadb] [--fault switchover,kill,hang,power-loss,partition] [--tuned] [--limit SECONDS]
                                      [--route dns,vip,haproxy,ha-client,ha-client-commits] [--switchovers N] [--watchers N] [--json]
        scripts/bench.sh peers [--peer NAME,...] [--engine mysql|mariadb|redis] [--settings NAME,...] [--fault kill,hang,power-loss,partition,pause] [--json]
@@ -40,6 +41,9 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
   Every benchmark uses the default timing profile, normal, unless --profile names another. faults, load, fleet, mass-failure and growth
   reuse their processes, so all but their first failovers are warm.
 
+  The data is in memory if /dev/shm has 4 GB free, and 1 ms is added to each flush of a server, agent or master. Every benchmark
+  accepts --flush-millis MS to change that. The default is 0 with --work and --baseline containers, which use a real disk.
+
   failover   Injects a fault into the primary of a real group under load, N times (default 5). Each run starts new masters, agents
              and servers, and measures their first failover with a client that uses the DNS name. Prints min, median, p99 and max
              of the client's outage and of each phase. Exits with 1 if an acknowledged write was lost or two servers accepted writes
@@ -52,6 +56,11 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
                --baseline containers
                                 Repeat the runs with the same group of three in the containers of compose.yaml, with sidecar agents.
                --watchers N     Repeat the runs while N clients poll the group's status.
+  overhead   Prints the throughput and p99 latency of three servers with asynchronous replication, with plain semi-sync, and as an
+             adopted group, each for 10 s (--seconds). The load is sysbench's oltp_write_only, or redis-benchmark's SET; Redis has no
+             semi-sync. Exits with 1 if a client gets an error.
+               --rounds N       Repeat all runs on new servers, and print the medians.
+               --work DIRECTORY Keep the data on the disk of this directory.
   peers      Runs the arbiter and its peers on the same servers, through the same faults, each with its usual client (needs root; about
              30 minutes). The names are arbiter, sentinel, mha, group-replication and orchestrator, which is not installed for you:
              set HA_ORCHESTRATOR to its absolute path. The fault pause stops the primary's host for 1 s. Prints the outage, the
@@ -154,9 +163,25 @@ beside() {
   done
 }
 
+flush_millis=1
+[[ ! " $* " =~ \ (--work[\ =]|--baseline[\ =]containers) ]] || flush_millis=0
+take_flush_option "$flush_millis" "$@"
+set -- "${other_arguments[@]}"
 command=${1:-}
 [ $# -gt 0 ] && shift
+if [[ $(usage) == *"bench.sh $command "* && $command != @(simulate|fuzz|beside) && $HA_FLUSH_MILLIS != 0 ]]; then
+  "$home/scripts/install-servers.sh" cc >/dev/null
+  say "$HA_FLUSH_MILLIS ms is added to each flush (--flush-millis)" >&2
+fi
 case $command in
+  overhead)
+    engines=(mysql mariadb redis)
+    [[ ! " $* " =~ \ --engine[\ =](((mysql|mariadb|redis),?)+)\  ]] || IFS=, read -ra engines <<<"${BASH_REMATCH[1]}"
+    need_build_tools
+    "$home/scripts/install-servers.sh" "${engines[@]}" bind sysbench >&2
+    build
+    run_java benchmarks org.haarbiter.bench.OverheadBench "$@"
+    ;;
   failover | idle)
     engine=mysql
     previous=

@@ -22,6 +22,7 @@ class BenchmarksIT {
         return List.of(
                 "failover --engine mariadb --baseline script --runs 1 --rate 100",
                 "failover --engine mysql --baseline script --members 3 --runs 1 --rate 100",
+                "overhead --seconds 1 --json",
                 "peers --peer arbiter --engine mariadb --fault pause",
                 "publish --trial --only redis-sentinel-tuned",
                 "applications --engine mariadb --fault kill --tuned --watchers 1 --json",
