@@ -22,15 +22,12 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
                              [--extra-engine redis|mariadb|mysql] [--rate WRITES_PER_SECOND] [--kill-interval SECONDS] [--work DIRECTORY] [--json]
        scripts/bench.sh crash-rejoin [--crashes N] [--seed S] [--mysql 8.0|8.4]
        scripts/bench.sh cancel-window [--runs N] [--profile fast|normal|wan]
-       scripts/bench.sh redis-cluster [--runs N]
        scripts/bench.sh site [--groups N] [--profile fast|normal|wan] [--json]
        scripts/bench.sh site --return [--groups N] [--profile fast|normal|wan]
        scripts/bench.sh survive [--engine mysql|mariadb] [--delays 0,2,30] [--seconds N] [--leader-site north|south|west] [--json]
        scripts/bench.sh fleet [--groups N] [--masters 1|3] [--seconds N] [--runs N] [--watchers N] [--json] [FLEET OPTION]...
-       scripts/bench.sh mass-failure [--groups N] [--fault join,upgrade,kills,site] [--masters 1|3] [--sentinel] [FLEET OPTION]...
-       scripts/bench.sh growth [--groups 1,10,100,1000,2500] [--runs N] [--chart FILE] [FLEET OPTION]...
-       scripts/bench.sh dns [--names N] [--seconds N] [--rounds N] [--rate QUERIES_PER_SECOND] [--only NAME,...] [--java-flags FLAGS] [--json]
-       scripts/bench.sh dns --conformance [--server embedded|BIND|Knot|PowerDNS] [--packets N] [--seed N]
+       scripts/bench.sh mass-failure [--groups N] [--fault join,upgrade,kills,site] [--masters 1|3] [FLEET OPTION]...
+       scripts/bench.sh dns-conformance [--server embedded|BIND|Knot|PowerDNS] [--packets N] [--seed N]
        scripts/bench.sh dns-propagation [--runs N] [--profile fast|normal|wan] [--json]
        scripts/bench.sh member [--runs N] [--shards 16,1000] [--beside CHECKOUT] [--throughput-only | --lookups-only | --idle-only] [--rounds N] [--seconds N] [--json]
        scripts/bench.sh migration [--members N] [--json]
@@ -38,7 +35,7 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
        scripts/bench.sh fuzz [--inputs N] [--seed N]
        scripts/bench.sh beside CHECKOUT ROUNDS failover|idle [OPTION]...
 
-  Every benchmark uses the default timing profile, normal, unless --profile names another. faults, load, fleet, mass-failure and growth
+  Every benchmark uses the default timing profile, normal, unless --profile names another. faults, load, fleet and mass-failure
   reuse their processes, so all but their first failovers are warm.
 
   The data is in memory if /dev/shm has 4 GB free, and 1 ms is added to each flush of a server, agent or master. Every benchmark
@@ -94,9 +91,6 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
   cancel-window
              Cuts a MariaDB primary off from its replicas N times (default 30), and prints the time from the start of a commit until the
              agent resets its connection. A query timeout that expires earlier completes the commit without a replica. Needs root.
-  redis-cluster
-             Kills a primary of a new Redis Cluster with the default node timeout, N times (default 3) without the arbiter and N times
-             with it. Prints the write outages of JedisCluster and Lettuce, and the ratio of their medians.
   site       Fails a site that holds the leader and the primaries of N groups (default 50), and prints each group's write outage.
              The servers are in memory; agents, connections, masters and DNS are real.
   survive    Prints the commit latency and throughput of asynchronous replication, survive host and survive site, each for 10 s
@@ -108,13 +102,10 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
   mass-failure
              Starts N such groups at once (default 1,000), adds a master, upgrades everything, kills a tenth of the primaries within a
              second, and fails the leader's site. Prints the outages. Exits with 1 after an unnecessary switch or overlapping leases.
-             With --sentinel, the kills hit N groups of real Redis servers under Redis Sentinel instead.
-  growth     Measures one master with fleets of several sizes, and prints a table.
              FLEET OPTIONs: --profile fast|normal|wan; --heartbeat-interval-millis N, if this machine cannot sustain the profile's rate.
-  dns        Runs dnsperf against the embedded DNS server, BIND, Knot and PowerDNS, each with the same zone (default 4,000 names).
-             Prints queries per second, CPU time per query, and latency at a fixed rate.
-               --conformance    Send valid, malformed and random packets instead, and transfer the zone to BIND and Knot. Prints PASS
-                                or FAIL per check, and exits with 1 on any FAIL. --server sends the packets to another server.
+  dns-conformance
+             Sends valid, malformed and random packets to the embedded DNS server, and transfers its zone to BIND and Knot. Prints
+             PASS or FAIL per check, and exits with 1 on any FAIL. --server sends the packets to another server.
   dns-propagation
              Commits N changes (default 200) to a zone that three masters serve. Prints how long each DNS server lags behind the
              first: the masters' embedded servers, and a BIND secondary.
@@ -260,12 +251,6 @@ case $command in
     build
     run_java benchmarks org.haarbiter.bench.CancelWindowBench "$@"
     ;;
-  redis-cluster)
-    need_build_tools
-    "$home/scripts/install-servers.sh" redis >&2
-    build
-    run_java benchmarks org.haarbiter.bench.RedisClusterBench "$@"
-    ;;
   site)
     if [ "${1:-}" = --return ]; then
       shift
@@ -288,14 +273,8 @@ case $command in
     ;;
   mass-failure)
     need_build_tools
-    [[ " $* " != *" --sentinel "* ]] || "$home/scripts/install-servers.sh" redis >&2
     build
     run_java benchmarks org.haarbiter.bench.MassFailureBench "$@"
-    ;;
-  growth)
-    need_build_tools
-    build
-    run_java benchmarks org.haarbiter.bench.GrowthBench "$@"
     ;;
   fleet)
     need_build_tools
@@ -304,20 +283,11 @@ case $command in
     export HA_ARBITER_JAVA_OPTIONS="${HA_ARBITER_JAVA_OPTIONS:-} -XX:-DisableAttachMechanism"
     run_java benchmarks org.haarbiter.bench.FleetBench "$@"
     ;;
-  dns)
-    bench=org.haarbiter.bench.DnsBench
-    arguments=()
-    for argument in "$@"; do
-      if [ "$argument" = --conformance ]; then
-        bench=org.haarbiter.bench.DnsConformance
-      else
-        arguments+=("$argument")
-      fi
-    done
+  dns-conformance)
     need_build_tools
-    "$home/scripts/install-servers.sh" bind knot powerdns dnsperf >&2
+    "$home/scripts/install-servers.sh" bind knot powerdns >&2
     build
-    run_java benchmarks "$bench" ${arguments[@]+"${arguments[@]}"}
+    run_java benchmarks org.haarbiter.bench.DnsConformance "$@"
     ;;
   dns-propagation)
     need_build_tools

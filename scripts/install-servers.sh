@@ -618,11 +618,6 @@ install_faketime() {
   [ -n "${HA_LIBFAKETIME:-}" ] || compgen -G '/usr/lib/*-linux-gnu*/faketime/libfaketime.so.1' >/dev/null || apt_install libfaketime
 }
 
-# A DNS load generator: bench.sh dns only.
-install_dnsperf() {
-  on_path dnsperf >/dev/null || apt_install dnsperf
-}
-
 # Master High Availability, which needs mysql-8: bench.sh peers only.
 install_mha() {
   on_path masterha_manager >/dev/null || apt_install mha4mysql-manager mha4mysql-node

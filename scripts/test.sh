@@ -221,7 +221,7 @@ if [ "${#pending[@]}" -gt 0 ]; then
   say "installing missing servers"
   scripts/install-servers.sh "${needs[@]}"
   # A suite's network namespace reaches no package mirror.
-  [[ ${pending[*]} != *benchmarks* ]] || scripts/install-servers.sh faketime dnsperf mha
+  [[ ${pending[*]} != *benchmarks* ]] || scripts/install-servers.sh faketime mha
   started=$EPOCHSECONDS SECONDS=0
   say "building; Maven's output goes to $output"
   # Maven would not recompile classes that are up to date, so the static analysis would miss those of demo.sh and bench.sh.

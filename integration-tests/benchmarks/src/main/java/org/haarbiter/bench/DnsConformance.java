@@ -119,7 +119,7 @@ public final class DnsConformance implements Callable<Integer> {
 
     private DnsServerUnderTest createServer(Path workDir, DnsTestZone zone) throws IOException {
         return switch (server) {
-            case "embedded" -> DnsServerUnderTest.embedded(workDir, NAME_COUNT, List.of("-Xmx128m"));
+            case "embedded" -> DnsServerUnderTest.embedded(workDir, NAME_COUNT);
             case "BIND" -> DnsServerUnderTest.bind(workDir, zone);
             case "Knot" -> DnsServerUnderTest.knot(workDir, zone);
             case "PowerDNS" -> DnsServerUnderTest.powerDns(workDir, zone);

@@ -8,7 +8,6 @@ import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
@@ -25,7 +24,7 @@ import org.xbill.DNS.Section;
 import org.xbill.DNS.SimpleResolver;
 import org.xbill.DNS.Type;
 
-/** One DNS server with the benchmark zone, in its own process, pinned to the first CPU if there are several. */
+/** One DNS server with the benchmark zone, in its own process. */
 final class DnsServerUnderTest implements AutoCloseable {
 
     private static final Duration START_TIMEOUT = Duration.ofSeconds(60);
@@ -41,25 +40,15 @@ final class DnsServerUnderTest implements AutoCloseable {
     private DnsServerUnderTest(String name, HostPort address, List<String> command, Path workDir) {
         this.name = name;
         this.address = address;
-        List<String> fullCommand = new ArrayList<>(pinToCpu(0));
-        fullCommand.addAll(command);
-        this.process = new ChildProcess(name, Host.local(), fullCommand, workDir.resolve("log"));
+        this.process = new ChildProcess(name, Host.local(), command, workDir.resolve("log"));
     }
 
-    /** The command prefix that pins a process to a CPU; empty on a single-CPU machine. */
-    static List<String> pinToCpu(int cpu) {
-        return Runtime.getRuntime().availableProcessors() > 1
-                ? List.of(ServerBinaries.onPath("taskset").toString(), "-c", Integer.toString(cpu))
-                : List.of();
-    }
-
-    static DnsServerUnderTest embedded(Path workDir, int nameCount, List<String> javaFlags) throws IOException {
+    static DnsServerUnderTest embedded(Path workDir, int nameCount) throws IOException {
         HostPort address = freeAddress();
         Files.createDirectories(workDir);
-        List<String> command = new ArrayList<>(
-                List.of(Path.of(System.getProperty("java.home"), "bin", "java").toString()));
-        command.addAll(javaFlags);
-        command.addAll(List.of(
+        List<String> command = List.of(
+                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+                "-Xmx128m",
                 "-cp",
                 System.getProperty("java.class.path"),
                 DnsServerMain.class.getName(),
@@ -68,7 +57,7 @@ final class DnsServerUnderTest implements AutoCloseable {
                 "--names",
                 Integer.toString(nameCount),
                 "--work",
-                workDir.toString()));
+                workDir.toString());
         return new DnsServerUnderTest("embedded", address, command, workDir);
     }
 
@@ -207,16 +196,8 @@ final class DnsServerUnderTest implements AutoCloseable {
         throw new IOException("no port is free for both UDP and TCP", lastError);
     }
 
-    String name() {
-        return name;
-    }
-
     HostPort address() {
         return address;
-    }
-
-    long pid() {
-        return process.pid();
     }
 
     /** Starts the server, and waits until it answers. */

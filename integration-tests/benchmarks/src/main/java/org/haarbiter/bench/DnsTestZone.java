@@ -5,7 +5,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.Random;
 import java.util.TreeMap;
 import org.haarbiter.dns.server.RecordData;
 import org.haarbiter.dns.server.RecordSet;
@@ -14,7 +13,7 @@ import org.haarbiter.dns.server.StartOfAuthority;
 import org.haarbiter.dns.server.ZoneContents;
 
 /**
- * The zone that all compared servers serve, and the queries against it. The zone is available as {@link ZoneContents},
+ * The zone that all compared servers serve. The zone is available as {@link ZoneContents},
  * as a zone file, and as SQL for PowerDNS.
  */
 final class DnsTestZone {
@@ -26,13 +25,9 @@ final class DnsTestZone {
     /** The number of A records of the name {@code large}. */
     static final int LARGE_RECORDS = 100;
 
-    private static final int QUERIES = 50_000;
-    private static final long SEED = 2026;
-
     private record ZoneRecord(String name, RecordType type, String text, RecordData data) {}
 
     private final List<ZoneRecord> records = new ArrayList<>();
-    private final List<String> queries = new ArrayList<>();
 
     /**
      * Creates the zone.
@@ -45,18 +40,6 @@ final class DnsTestZone {
             records.add(recordFor(i));
         }
         addEdgeCases();
-        Random random = new Random(SEED);
-        for (int i = 0; i < QUERIES; i++) {
-            ZoneRecord entry = records.get(1 + random.nextInt(nameCount));
-            int percent = random.nextInt(100);
-            if (percent < 90) {
-                queries.add(entry.name() + "." + ZONE + " " + entry.type());
-            } else if (percent < 95) {
-                queries.add(entry.name() + "." + ZONE + (entry.type() == RecordType.AAAA ? " A" : " AAAA"));
-            } else {
-                queries.add("missing" + random.nextInt(1_000_000) + "." + ZONE + " A");
-            }
-        }
     }
 
     /** Adds the records for conformance checks: a CNAME, a wildcard, and a record set too large for a UDP response. */
@@ -172,10 +155,5 @@ final class DnsTestZone {
 
     private static String stripTrailingDot(String name) {
         return name.substring(0, name.length() - 1);
-    }
-
-    /** The queries in dnsperf's input format, in random order. */
-    List<String> queries() {
-        return List.copyOf(queries);
     }
 }

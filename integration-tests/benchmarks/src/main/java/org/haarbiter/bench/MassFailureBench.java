@@ -75,11 +75,6 @@ public final class MassFailureBench implements Callable<Integer> {
                     "3, or 1 with --fault kills to leave the leader more CPU on a small machine (default: ${DEFAULT-VALUE})")
     private int masters = 3;
 
-    @Option(
-            names = "--sentinel",
-            description = "run the kills against Redis Sentinel instead, with this many groups of real Redis servers")
-    private boolean sentinel;
-
     @Mixin
     LargeFleet.Options options = new LargeFleet.Options();
 
@@ -102,10 +97,6 @@ public final class MassFailureBench implements Callable<Integer> {
         if (masters != 3 && !(masters == 1 && scenarios.equals(List.of(Scenario.KILLS)))) {
             System.err.println("--masters: " + masters + " (must be 3, or 1 with --fault kills)");
             return CommandLine.ExitCode.USAGE;
-        }
-        if (sentinel) {
-            SentinelMassFailure.run(groups, options.profile.timing().heartbeatTimeoutMillis());
-            return 0;
         }
         try (LargeFleet fleet = new LargeFleet(groups, masters, options)) {
             System.out.printf(

@@ -18,7 +18,6 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.IntToLongFunction;
 import java.util.function.Predicate;
-import java.util.stream.Stream;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.CommandResult;
 import org.haarbiter.common.api.GroupSummary;
@@ -230,17 +229,6 @@ public final class LargeFleet implements AutoCloseable {
         connection.setReadTimeout(5_000);
         try (InputStream body = connection.getInputStream()) {
             return body.readAllBytes();
-        }
-    }
-
-    /** The size of m1's largest snapshot file, in bytes. */
-    public long snapshotBytes() throws IOException {
-        try (Stream<Path> files = Files.walk(workDir.resolve("m1"))) {
-            return files.filter(
-                            file -> Files.isRegularFile(file) && file.toString().contains("snapshot_"))
-                    .mapToLong(file -> file.toFile().length())
-                    .max()
-                    .orElse(0);
         }
     }
 

@@ -12,7 +12,6 @@ import java.util.List;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Collectors;
 import org.haarbiter.common.os.DaemonThreads;
@@ -43,7 +42,6 @@ public final class RedisClusterWriter implements AutoCloseable {
     private final String key;
     private final Set<String> acknowledged = ConcurrentHashMap.newKeySet();
     private final Thread thread = new Thread(this::run, "redis-cluster-writer");
-    private final AtomicLong longestGapNanos = new AtomicLong();
     private volatile String lastError = "none";
     private volatile boolean closed;
 
@@ -134,13 +132,9 @@ public final class RedisClusterWriter implements AutoCloseable {
     }
 
     private void run() {
-        long lastNanos = 0;
         for (long id = 1; !closed; id++) {
             try {
                 client.add(key, Long.toString(id));
-                long now = System.nanoTime();
-                longestGapNanos.accumulateAndGet(acknowledged.isEmpty() ? 0 : now - lastNanos, Math::max);
-                lastNanos = now;
                 acknowledged.add(Long.toString(id));
             } catch (JedisException | RedisException e) {
                 lastError = e.toString();
@@ -155,16 +149,6 @@ public final class RedisClusterWriter implements AutoCloseable {
         if (!Polling.becomesTrue(WAIT, Duration.ofMillis(20), () -> acknowledged.size() >= target)) {
             throw new IllegalStateException(library + " cannot write; its last error: " + lastError);
         }
-    }
-
-    /** The longest time between two acknowledged writes, in ms. */
-    public double longestGapMillis() {
-        return longestGapNanos.get() / 1e6;
-    }
-
-    /** Forgets the gaps so far. */
-    public void resetLongestGap() {
-        longestGapNanos.set(0);
     }
 
     /** The number of acknowledged writes that the shard does not have now. */
