@@ -45,7 +45,7 @@
     <!-- Of Error Prone's checks only NullAway: the others take three times as long as the compiler. The profile 'thorough' has all. -->
     <errorprone.checks>-XepDisableAllChecks</errorprone.checks>
     <seeds>200</seeds>
-    <!-- Half of the test classes mostly wait. -->
+    <!-- Half of the test classes mostly wait. Small modules use one fork, because each JVM loads and compiles the same code. -->
     <test.forks>4</test.forks>
     <netty.version>4.2.21.Final</netty.version>
     <protobuf.version>4.36.1</protobuf.version>

@@ -10,6 +10,7 @@
 
   <properties>
     <maven.compiler.release>11</maven.compiler.release>
+    <test.forks>1</test.forks>
   </properties>
 
   <!-- An application needs none of these, apart from the driver that it already has. -->

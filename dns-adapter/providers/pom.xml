@@ -7,6 +7,10 @@
   <artifactId>dns-providers</artifactId>
   <name>HA Arbiter: DNS providers</name>
 
+  <properties>
+    <test.forks>1</test.forks>
+  </properties>
+
   <dependencies>
     <dependency><groupId>org.haarbiter</groupId><artifactId>ha-common</artifactId></dependency>
     <dependency><groupId>dnsjava</groupId><artifactId>dnsjava</artifactId></dependency>

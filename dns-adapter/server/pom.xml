@@ -7,6 +7,10 @@
   <artifactId>dns-server</artifactId>
   <name>HA Arbiter: embedded DNS server</name>
 
+  <properties>
+    <test.forks>1</test.forks>
+  </properties>
+
   <dependencies>
     <dependency><groupId>org.haarbiter</groupId><artifactId>ha-common</artifactId></dependency>
     <dependency><groupId>org.haarbiter</groupId><artifactId>dns-providers</artifactId></dependency>

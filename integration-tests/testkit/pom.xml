@@ -7,6 +7,10 @@
   <artifactId>testkit</artifactId>
   <name>HA Arbiter: testkit</name>
 
+  <properties>
+    <test.forks>1</test.forks>
+  </properties>
+
   <dependencies>
     <dependency><groupId>org.haarbiter</groupId><artifactId>ha-common</artifactId></dependency>
     <dependency><groupId>org.haarbiter</groupId><artifactId>ha-agent</artifactId></dependency>

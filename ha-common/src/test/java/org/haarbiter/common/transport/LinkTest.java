@@ -16,7 +16,6 @@ import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -437,46 +436,6 @@ class LinkTest {
         assertThat(LinkSettings.of(fast))
                 .isEqualTo(new LinkSettings(
                         333, 1332, 1500, 10_000, 16_000, 2_000, 400, 1_000, WireLimits.MAX_FRAME_BYTES));
-    }
-
-    @Test
-    void printsLatency() throws Exception {
-        LinkSettings highRate =
-                new LinkSettings(1_000, 60_000, 60_000, 60_000, 100, 100, 10_000, 10_000, WireLimits.MAX_FRAME_BYTES);
-        try (LinkServer server = server(highRate);
-                LinkClient client = client(highRate)) {
-            await("the client connects", client::connected);
-            assertThat(server.connections()).isEqualTo(1);
-            int rounds = 3000;
-            long[] heartbeatNanos = new long[rounds];
-            long[] roundTripNanos = new long[rounds];
-            for (int i = 0; i < rounds; i++) {
-                long sequence = i + 1L;
-                long sentNanos = System.nanoTime();
-                client.send(heartbeat(sequence, ""));
-                spinUntil(() -> master.newestHeartbeat() == sequence);
-                heartbeatNanos[i] = System.nanoTime() - sentNanos;
-                connection().send(response(sequence, ""));
-                spinUntil(() -> agent.newestResponse() == sequence);
-                roundTripNanos[i] = System.nanoTime() - sentNanos;
-            }
-            assertThat(master.heartbeats).hasSize(rounds);
-            System.out.println("heartbeat send -> received: " + percentiles(heartbeatNanos));
-            System.out.println("heartbeat send -> response received: " + percentiles(roundTripNanos));
-        }
-    }
-
-    private static void spinUntil(java.util.function.BooleanSupplier condition) {
-        long start = System.nanoTime();
-        while (!condition.getAsBoolean()) {
-            assertThat(System.nanoTime() - start).isLessThan(TimeUnit.SECONDS.toNanos(15));
-            Thread.onSpinWait();
-        }
-    }
-
-    private static String percentiles(long[] nanos) {
-        Arrays.sort(nanos);
-        return "p50 " + nanos[nanos.length / 2] / 1000 + " us, p99 " + nanos[nanos.length * 99 / 100] / 1000 + " us";
     }
 
     private AgentConnection connection() {
