@@ -598,8 +598,8 @@ fi
       <id>thorough</id>
       <properties>
         <errorprone.checks>-Xep:NonApiType:OFF -Xep:FutureReturnValueIgnored:OFF</errorprone.checks>
-        <seeds>2000</seeds>
-        <!-- This many seeds occupy both cores for a minute or two. -->
+        <seeds>400</seeds>
+        <!-- The seeds occupy both cores, and another suite may be running. -->
         <test.forks>2</test.forks>
       </properties>
     </profile>

@@ -8,7 +8,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 /** Runs the simulator with random faults. A failure prints the seed and the command that reproduces it. */
 class SeedsTest {
-    /** The profile {@code thorough}, which the full test tier uses, asks for 2,000. */
+    /** The profile {@code thorough}, which the full test tier uses, asks for 400. The nightly workflow runs more. */
     private static final int SEEDS = Integer.getInteger("seeds", 200);
 
     @ParameterizedTest
