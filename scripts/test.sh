@@ -4,19 +4,24 @@
 set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/prepare.sh"
 . "$home/scripts/containers.sh"
+. "$home/scripts/test-results.sh"
 
 usage() {
   cat <<'EOF'
-usage: scripts/test.sh [--full | --suite NAME...] [--resume] [--jobs N]
+usage: scripts/test.sh [--full [--part 1/2|2/2] | --suite NAME...] [--resume] [--jobs N]
        scripts/test.sh --list [--json]
 
-  (no option)   The gate, at most 15 minutes on two cores: unit tests, scenarios, 200 simulator seeds, and on real servers the
-                engine contract, failovers of MySQL, MariaDB and Redis, a join, an adoption and release, a rebuild and a crash rejoin.
-  --suite NAME  One suite, about 15 minutes or less after the build. May be repeated.
-  --full        All suites. Every test belongs to exactly one.
-  --resume      Skip the suites that have passed on the same files. Their results are part of the report.
+  (no option)   The gate, about 10 minutes on two cores: unit tests, scenarios, 50 simulator seeds, and on real servers the
+                engine contract and failovers of MySQL, MariaDB and Redis.
+  --suite ci    What CI runs after the gate: the slower unit tests, 200 seeds, the formatting of all files, a crash rejoin, and a
+                tutorial on Debian hosts.
+  --suite NAME  One suite of the full tier, about 15 minutes or less after the build. May be repeated.
+  --full        All suites of the full tier. Every test belongs to exactly one.
+  --part N/2    One half of them. After both halves, --full --resume reports on the whole tier.
+  --resume      Skip what has passed in any checkout with the same inputs (scripts/suites.txt), privileges and servers. Those results
+                are part of the report. They are kept in HA_RESULTS_DIR (default: ~/.cache/ha-arbiter/results).
   --jobs N      Run up to N suites at once, in separate network namespaces (default: 2 as root, otherwise 1).
-  --list        List the suites; with --json, as an array of their names.
+  --list        List the suites of the full tier; with --json, as an array of their names.
 
 Missing servers are installed. Tests that partition the network or mount a file system need root with CAP_SYS_ADMIN, and are otherwise
 listed as skipped. Maven's output and the reports are in target/tests. The exit code is 0 if every selected class ran, no test failed,
@@ -25,15 +30,17 @@ EOF
 }
 
 all_suites=()
-declare -A description sharing artifacts
-while read -r name mode built text; do
+declare -A description sharing artifacts half minutes inputs
+while read -r name mode built number usual text; do
   all_suites+=("$name")
-  description[$name]=$text sharing[$name]=$mode artifacts[$name]=$built
+  description[$name]=$text sharing[$name]=$mode artifacts[$name]=$built half[$name]=$number minutes[$name]=$usual
 done < <(grep '^[a-z]' "$home/scripts/suites.txt")
 
 case $* in
   --list)
-    for name in "${all_suites[@]}"; do printf '%-14s%s\n' "$name" "${description[$name]}"; done
+    for name in "${all_suites[@]}"; do
+      printf '%-14s%s/2 %3d min  %s\n' "$name" "${half[$name]}" "${minutes[$name]}" "${description[$name]}"
+    done
     exit 0
     ;;
   '--list --json')
@@ -46,13 +53,23 @@ esac
 # contains WORD WORD...
 contains() { [[ " ${*:2} " == *" $1 "* ]]; }
 
-selection=() resume=false jobs=
+# The selection consists of jobs, each of which is one run of Maven. The gate and ci have three, and every other suite has one.
+selection=() full=false part='' resume=false jobs=''
+select_jobs() {
+  local job
+  for job in "$@"; do contains "$job" "${selection[@]}" || selection+=("$job"); done
+}
 while [ $# -gt 0 ]; do
   case $1 in
-    --full) selection=("${all_suites[@]}") ;;
+    --full) full=true ;;
+    --part)
+      [[ ${2:-} =~ ^[12]/2$ ]] || die "--part must be 1/2 or 2/2, got '${2:-}'"
+      part=${2%/2}
+      shift
+      ;;
     --suite)
-      [[ ${2:-} =~ ^[a-z-]+$ ]] && contains "$2" "${all_suites[@]}" || die "--suite must be one of ${all_suites[*]}; got '${2:-}'"
-      contains "$2" "${selection[@]}" || selection+=("$2")
+      [[ ${2:-} =~ ^[a-z-]+$ ]] && contains "$2" ci "${all_suites[@]}" || die "--suite must be one of ci ${all_suites[*]}; got '${2:-}'"
+      if [ "$2" = ci ]; then select_jobs ci/{system,unit,engines}; else select_jobs "$2"; fi
       shift
       ;;
     --resume) resume=true ;;
@@ -69,7 +86,12 @@ while [ $# -gt 0 ]; do
   esac
   shift
 done
-! $resume || [ "${#selection[@]}" -gt 0 ] || die "--resume needs --full or --suite"
+$full || [ -z "$part" ] || die "--part needs --full"
+for name in "${all_suites[@]}"; do
+  if $full && [[ -z $part || $part = "${half[$name]}" ]]; then select_jobs "$name"; fi
+done
+tier=suites
+[ "${#selection[@]}" -gt 0 ] || tier=gate selection=(gate/{unit,system,engines})
 if [ "$(id -u)" = 0 ] && unshare --net --mount true 2>/dev/null; then
   jobs=${jobs:-2}
 else
@@ -81,15 +103,19 @@ lock_build
 output=target/tests
 mkdir -p "$output"
 
-# A digest of the checkout's files and their modes. It includes the user, who determines which tests are skipped, and omits logs, such
-# as this script's redirected output.
-tree_digest() {
-  local files=(. \( -name target -o -name .git -o -name .idea -o -name .vscode -o -name '*.log' -o -name nohup.out \) -prune -o -type f)
+# report JOB...: runs from its source, because a new clone whose results were all restored has no build.
+report() {
+  "${JAVA_HOME:+$JAVA_HOME/bin/}java" -XX:+UseSerialGC -XX:TieredStopAtLevel=1 \
+    integration-tests/testkit/src/main/java/org/haarbiter/report/TestReport.java "$home" "$@"
+}
+
+# changed_sources: prints Spotless's patterns for the Java files that differ from the upstream branch, or else from HEAD. It prints
+# nothing without Git or a repository, where Spotless's own ratchetFrom would fail.
+changed_sources() {
   {
-    id -u
-    find "${files[@]}" -printf '%m %p\n'
-    find "${files[@]}" -exec sha256sum {} +
-  } | LC_ALL=C sort | sha256sum
+    git diff --name-only --relative "$(git merge-base HEAD '@{upstream}' || echo HEAD)" -- '*.java' &&
+      git ls-files --others --exclude-standard -- '*.java' || true
+  } 2>/dev/null | sed -n 's,.*/,.*/,p' | paste -sd ,
 }
 
 # progress JOB: reads Maven's output and prints one line for each test class that has finished.
@@ -105,19 +131,24 @@ progress() {
   done
 }
 
-# run_job JOB: runs a suite, or a part of the gate. Each line of its file "errors" fails the report.
+# run_job JOB: runs a suite, or a part of the gate or of ci. Each line of its file "errors" fails the report.
 run_job() {
-  local job=$1 directory=$output/$1 arguments=(failsafe:integration-test) gate='gate & !full-only' result=FAILED
+  local job=$1 directory=$output/$1 arguments=(failsafe:integration-test) tagged="${1%/*} & !full-only" result=FAILED changed stat
   case $job in
-    gate/unit) arguments=(-DexcludedGroups=full-only surefire:test spotless:check) ;;
-    gate/engines) arguments+=("-Dgroups=$gate & engines" -Pparallel-classes) ;;
-    gate/system) arguments+=("-Dgroups=$gate & !engines" -Dtutorial.max-gap-millis=10000) ;;
+    gate/unit)
+      arguments=('-Dgroups=gate | !(ci | full-only)' -Dseeds=50 surefire:test)
+      changed=$(changed_sources)
+      [ -z "$changed" ] || arguments+=("-DspotlessFiles=$changed" spotless:check)
+      ;;
+    ci/unit) arguments=("-Dgroups=$tagged" -Dtest.forks=2 surefire:test spotless:check) ;;
+    */engines) arguments+=("-Dgroups=$tagged & engines" -Pparallel-classes) ;;
+    */system) arguments+=("-Dgroups=$tagged & !engines" -Dtutorial.max-gap-millis=10000) ;;
     unit) arguments=(-Pthorough surefire:test spotless:check) ;;
     engines | versions) arguments+=("-Dgroups=$job" -Pparallel-classes) ;;
     *) arguments+=("-Dgroups=$job") ;;
   esac
   # Only the host's network namespace has Docker's bridges, and the process events with which agents detect an exit.
-  [ "$limit" = 1 ] || contains "$job" containers failover gate/system ||
+  [ "$limit" = 1 ] || contains "$job" containers quick-start failover gate/system ||
     arguments+=("-Dit.java=$home/integration-tests/system-tests/src/test/netns-jvm/bin/java")
   {
     # Maven continues after a failed test, and the report decides the exit code.
@@ -131,16 +162,21 @@ run_job() {
       echo "The search for passwords in $directory/reports failed: see above." >&3
   } 3>"$directory/errors.new"
   mv "$directory/errors.new" "$directory/errors"
-  [[ $job != gate/* ]] || return 0
-  if run_java testkit org.haarbiter.report.TestReport "$home" "$job" >"$directory/report.txt"; then
+  # cutime and cstime in proc(5), in hundredths of a second. They omit processes that another parent has reaped, such as Docker's.
+  read -ra stat </proc/$$/stat
+  echo "$SECONDS $(((stat[15] + stat[16]) / 100))" >"$directory/seconds"
+  if report "$job" >"$directory/report.txt"; then
     result=passed
-    if [ "$(tree_digest)" = "$tree" ]; then
-      echo "$tree" >"$directory/passed"
+    if [ "$(list_files | input_digest "$job")" = "${inputs[$job]}" ]; then
+      save_result "$job" "${inputs[$job]}-$machine" || say "cannot save the result in $results_dir, so --resume will repeat $job"
     else
-      say "a file of the checkout has changed during this run, so --resume will repeat suite $job"
+      say "an input has changed during this run, so --resume will repeat $job"
     fi
+  else
+    # An earlier pass must not hide this failure.
+    forget_result "$job" "${inputs[$job]}-$machine"
   fi
-  say "suite $job $result in $((SECONDS / 60)) min $((SECONDS % 60)) s"
+  say "$job $result in $((SECONDS / 60)) min $((SECONDS % 60)) s"
 }
 
 running=()
@@ -164,11 +200,11 @@ start_job() {
   await_jobs $((limit - 1))
   (
     if [ "$limit" -gt 1 ] && [ -w "$cgroups/cpu.shares" ]; then
-      mkdir "$cgroups/ha-arbiter-$$-${1#*/}"
-      echo "$BASHPID" >"$cgroups/ha-arbiter-$$-${1#*/}/cgroup.procs"
+      mkdir "$cgroups/ha-arbiter-$$-${1/\//-}"
+      echo "$BASHPID" >"$cgroups/ha-arbiter-$$-${1/\//-}/cgroup.procs"
     fi
     # The job keeps the build's lock, because it outlives this script after SIGKILL. A server that a test leaves behind must not.
-    exec setsid bash -c "set -euo pipefail; $(declare -p home output limit started tree); $(declare -f); run_job $1"
+    exec setsid bash -c "set -euo pipefail; $(declare -p home output limit started inputs machine results_dir); $(declare -f); run_job $1"
   ) &
   running+=($!)
   await_jobs $((limit - 1))
@@ -183,51 +219,62 @@ clean_up() {
     pkill -KILL --session "$sessions" || true
   fi
   [ ! -d "$cgroups" ] || find "$cgroups/" -type d -path "*/ha-arbiter-$$-*" -delete || true
-  ! contains containers "${pending[@]}" || stop_containers
+  if contains containers "${pending[@]}" || contains quick-start "${pending[@]}"; then stop_containers; fi
 }
 
-tree=$(tree_digest)
-pending=() needs=() options=()
-if [ "${#selection[@]}" -eq 0 ]; then
-  selection=(gate)
-  pending=(gate/system gate/unit gate/engines)
-  needs=(mysql mariadb redis bind knot prometheus systemd)
-  # The join runs on hosts that install the Debian packages.
-  options=(-Ppackages -Drpm.skip -Dcyclonedx.skip -Dflatten.skip -Dmaven.source.skip -Dmaven.javadoc.skip)
-  rm -rf "$output/gate"
-else
-  for name in "${selection[@]}"; do
-    if $resume && [ -e "$output/$name/passed" ] && [ "$(<"$output/$name/passed")" = "$tree" ] &&
-      run_java testkit org.haarbiter.report.TestReport "$home" "$name" >/dev/null 2>&1; then
-      say "suite $name has already passed on these files"
-    else
-      pending+=("$name")
-    fi
-  done
-  ! contains unit "${pending[@]}" || options+=(-Pthorough)
+install_servers() {
+  case ${selection[*]} in
+    gate/*) scripts/install-servers.sh mysql mariadb redis bind ;;
+    'ci/system ci/unit ci/engines') scripts/install-servers.sh mysql mariadb redis bind knot prometheus systemd ;;
+    *) scripts/install-servers.sh ;;
+  esac
+  # A suite's network namespace reaches no package mirror.
+  ! contains benchmarks "${selection[@]}" || scripts/install-servers.sh faketime mha
+}
+
+build_for_pending_jobs() {
+  local name options=()
   for name in "${pending[@]}"; do
-    [ "${artifacts[$name]}" != packages ] || contains -Ppackages "${options[@]}" || options+=(-Ppackages)
+    [ "${artifacts[$name]:-}" != packages ] || options=(-Ppackages)
   done
-fi
-for name in "${pending[@]}"; do
-  rm -rf "${output:?}/$name"
-  mkdir -p "$output/$name/reports"
-  echo "$name did not finish." >"$output/$name/errors"
-done
+  if [ "${#options[@]}" -eq 0 ] && contains ci/system "${pending[@]}"; then
+    # The tutorial's hosts install only the Debian packages.
+    options=(-Ppackages -Drpm.skip -Dcyclonedx.skip -Dflatten.skip -Dmaven.source.skip -Dmaven.javadoc.skip)
+  fi
+  ! contains unit "${pending[@]}" || options+=(-Pthorough)
+  # Maven would not recompile classes that are up to date, so the static analysis would miss those of demo.sh and bench.sh.
+  if contains unit "${pending[@]}" || contains gate/unit "${pending[@]}"; then rm -rf ./{*,*/*}/target/{classes,test-classes}; fi
+  maven_package "$output/build.log" "${options[@]}"
+}
 
 need_build_tools
+if $resume; then
+  install_servers
+  machine=$(describe_machine "$tier" | digest)
+fi
+checksums=$(list_files) pending=()
+for name in "${selection[@]}"; do
+  inputs[$name]=$(input_digest "$name" <<<"$checksums")
+  # The report rejects a saved skip whose prerequisite this machine now has.
+  if $resume && restore_result "$name" "${inputs[$name]}-$machine" && report "$name" >/dev/null; then
+    say "$name has already passed on these inputs"
+  else
+    pending+=("$name")
+    rm -rf "${output:?}/$name"
+    mkdir -p "$output/$name/reports"
+    echo "$name did not finish." >"$output/$name/errors"
+  fi
+done
+
 if [ "${#pending[@]}" -gt 0 ]; then
   trap clean_up EXIT
-  say "installing missing servers"
-  scripts/install-servers.sh "${needs[@]}"
-  # A suite's network namespace reaches no package mirror.
-  [[ ${pending[*]} != *benchmarks* ]] || scripts/install-servers.sh faketime mha
   started=$EPOCHSECONDS SECONDS=0
-  say "building; Maven's output goes to $output"
-  # Maven would not recompile classes that are up to date, so the static analysis would miss those of demo.sh and bench.sh.
-  [[ ${pending[*]} != *unit* ]] || rm -rf ./{*,*/*}/target/{classes,test-classes}
-  maven_package "$output/build.log" "${options[@]}"
+  say "installing missing servers and building; Maven's output goes to $output"
+  # Both at once, as in install_and_build.
+  { { $resume || install_servers; } >&3 | build_for_pending_jobs; } 3>&1
+  machine=$(describe_machine "$tier" | digest)
   ! contains containers "${pending[@]}" || prepare_containers
+  ! contains quick-start "${pending[@]}" || prepare_fresh_machines
   scripts/archive-classes.sh
   export HA_PREBUILT=1
   say "running ${pending[*]}, up to $jobs at a time"
@@ -235,6 +282,6 @@ if [ "${#pending[@]}" -gt 0 ]; then
     start_job "$name"
   done
   await_jobs 0
-  say "the build and the tests took $((SECONDS / 60)) min $((SECONDS % 60)) s"
+  say "the installation, the build and the tests took $((SECONDS / 60)) min $((SECONDS % 60)) s"
 fi
-run_java testkit org.haarbiter.report.TestReport "$home" "${selection[@]}"
+report "${selection[@]}"

@@ -19,4 +19,4 @@ jobs:
     uses: ./.github/workflows/run-tests.yml
     with:
       name: gate
-      command: scripts/test.sh
+      command: .ci/run

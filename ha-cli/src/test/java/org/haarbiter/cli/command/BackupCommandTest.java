@@ -12,9 +12,11 @@ import org.haarbiter.cli.ExitCode;
 import org.haarbiter.cli.client.JsonRecordReader;
 import org.haarbiter.common.api.Backup;
 import org.haarbiter.master.codec.StateCodec;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+@Tag("ci")
 class BackupCommandTest {
     @TempDir
     private Path directory;

@@ -9,10 +9,12 @@ import java.util.Map;
 import org.haarbiter.cli.ExitCode;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests hactl changes, undo, mark, freeze and unfreeze. */
+@Tag("ci")
 class ChangesCommandTest {
     private static final String REASON = "--reason=a test";
 

@@ -16,9 +16,11 @@ import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.Severity;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+@Tag("ci")
 class CheckCommandTest {
     private static final Problem INFO = Problem.info(ProblemCode.SCHEMA_DRIFT, "An info.", "");
     private static final Problem WARNING =

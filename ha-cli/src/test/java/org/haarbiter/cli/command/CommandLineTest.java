@@ -8,12 +8,14 @@ import java.nio.file.Path;
 import java.util.Map;
 import org.haarbiter.cli.ExitCode;
 import org.haarbiter.common.os.BuildVersion;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Help, version and parser errors, none of which needs a master or a settings file. */
+@Tag("ci")
 class CommandLineTest {
     @TempDir
     private Path directory;

@@ -11,10 +11,12 @@ import java.util.Map;
 import org.haarbiter.common.api.AdminCommand;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests managing groups through YAML files. */
+@Tag("ci")
 class GroupApplyTest {
     private static final String REASON = "--reason=as it was agreed";
 

@@ -45,10 +45,12 @@ import org.haarbiter.master.core.state.Configuration;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests authentication and authorization on an admin port with TLS. */
+@Tag("ci")
 class HactlAccessTest {
     private static final String REASON = "--reason=planned work";
     private static final String TOKEN = "0123456789abcdef0123456789abcdef";

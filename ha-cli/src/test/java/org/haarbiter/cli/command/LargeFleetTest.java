@@ -11,11 +11,13 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.master.admin.GroupSummaryCache;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestReporter;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs hactl against a large fleet and bounds the heap per group. */
+@Tag("ci")
 class LargeFleetTest {
     private static final int GROUPS = Integer.getInteger("fleet.groups", 100);
     private static final int MEMBERS = 4;

@@ -17,6 +17,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.haarbiter.cli.CliEnvironment;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import picocli.CommandLine;
 
@@ -24,6 +25,7 @@ import picocli.CommandLine;
  * Operators paste the commands that messages suggest. Every "(hactl ...)" and 'hactl ...' in the sources and scenario
  * files must therefore parse, including its group, member and reason.
  */
+@Tag("ci")
 class SuggestedCommandsTest {
     private static final Path SOURCES = Path.of("..");
 

@@ -26,10 +26,12 @@ import org.haarbiter.common.polling.Eventually;
 import org.haarbiter.common.tls.TestCa;
 import org.haarbiter.common.tls.TlsContext;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests the listener against clients that never finish their handshakes or requests. */
+@Tag("ci")
 class HttpListenerTest {
     private static final int THREADS = 8;
     private static final int STALLED_CLIENTS = 90;

@@ -40,9 +40,11 @@ import org.haarbiter.common.transport.RecordingLinkListener;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+@Tag("ci")
 class TlsContextTest {
     @TempDir
     static Path directory;

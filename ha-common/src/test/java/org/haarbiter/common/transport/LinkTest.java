@@ -36,10 +36,12 @@ import org.haarbiter.common.tls.PeerVerifier;
 import org.haarbiter.common.tls.TlsConnectivityCheck;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
+@Tag("ci")
 class LinkTest {
     private final RecordingLinkListener master = new RecordingLinkListener();
     private final RecordingLinkListener agent = new RecordingLinkListener();

@@ -29,10 +29,12 @@ import org.haarbiter.common.tls.TlsSettings;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests that unauthenticated clients on the agent port do not keep agents from communicating or reconnecting. */
+@Tag("ci")
 class TlsAcceptorTest {
     private static final int READ_TIMEOUT_MILLIS = 10_000;
 

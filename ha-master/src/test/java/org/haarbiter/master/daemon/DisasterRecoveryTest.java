@@ -25,9 +25,11 @@ import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.FleetEntries;
 import org.haarbiter.master.raft.OfflineLog;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+@Tag("ci")
 class DisasterRecoveryTest {
     private static final int NOBODY = 65_534;
 

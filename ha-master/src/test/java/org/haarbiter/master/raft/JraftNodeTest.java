@@ -25,10 +25,12 @@ import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.protocol.FormatVersion;
 import org.haarbiter.master.raft.RaftCluster.Member;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests real Raft nodes in one process. */
+@Tag("ci")
 class JraftNodeTest {
     @TempDir
     Path root;

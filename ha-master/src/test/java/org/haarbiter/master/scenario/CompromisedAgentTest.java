@@ -24,9 +24,11 @@ import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.MemberEntries;
 import org.haarbiter.master.core.state.MembershipStatus;
 import org.haarbiter.master.core.state.Phase;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Bounds the memory and log space that an attacker with one agent's key can consume on the masters. */
+@Tag("ci")
 class CompromisedAgentTest extends TenGroupFixture {
     private static final ScenarioLine LINE = new ScenarioLine("", 0, List.of());
     private static final int FLOOD_SIZE = 600;

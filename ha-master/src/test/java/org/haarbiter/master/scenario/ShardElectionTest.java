@@ -18,12 +18,14 @@ import org.haarbiter.master.core.rules.SiteLossPredictor;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.SwitchEntries;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Two shards of one Redis Cluster, among the fixture's other groups. */
+@Tag("ci")
 class ShardElectionTest extends TenGroupFixture {
     private static final List<String> SHARDS = List.of("s1", "s2");
 

@@ -37,6 +37,7 @@ import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
 import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.QuorumTopology;
 import org.haarbiter.master.core.state.Survival;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -45,6 +46,7 @@ import org.junit.jupiter.params.provider.CsvSource;
  * Compares the forecast for the loss of a site with what the rules then do. A layout has a letter for each member's site, the primary's
  * first. A capital letter is a backup replica, which is not electable.
  */
+@Tag("ci")
 class SiteLossForecastTest {
     private static final List<String> LAYOUTS = List.of(
             "aaa", "ab", "abb", "abbb", "aab", "aabb", "aabbb", "abc", "aabc", "abbc", "abbbc", "aaB", "aAb", "abB");

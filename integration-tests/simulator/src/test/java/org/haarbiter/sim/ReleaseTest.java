@@ -8,10 +8,12 @@ import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.master.core.observed.QuorumLossPolicy;
 import org.haarbiter.master.core.rules.TransitionEffects;
 import org.haarbiter.master.core.state.Durability;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Injects a fault while a release ends the primary's lease. There must never be two writers, and exactly one in the end. */
+@Tag("ci")
 class ReleaseTest {
 
     private static final long MILLISECOND = 1_000_000L;

@@ -2,13 +2,16 @@ package org.haarbiter.sim;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** Runs the simulator with random faults. A failure prints the seed and the command that reproduces it. */
+@Tag("gate")
+@Tag("ci")
 class SeedsTest {
-    /** The profile {@code thorough}, which the full test tier uses, asks for 400. The nightly workflow runs more. */
+    /** The gate asks for 50, the fewest that cover every range, and the suite unit for 400. The nightly workflow runs more. */
     private static final int SEEDS = Integer.getInteger("seeds", 200);
 
     @ParameterizedTest

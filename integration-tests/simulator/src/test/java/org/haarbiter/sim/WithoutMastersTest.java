@@ -9,10 +9,12 @@ import org.haarbiter.master.core.observed.QuorumLossPolicy;
 import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Policy;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Losing all masters must not cause a database outage. Runs many seeds in which that is the only fault. */
+@Tag("ci")
 class WithoutMastersTest {
     private static final long SECOND = 1_000_000_000L;
     private static final long OUTAGE_NANOS = 10 * SECOND;

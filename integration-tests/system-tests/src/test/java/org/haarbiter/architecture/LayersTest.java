@@ -20,6 +20,7 @@ import com.tngtech.archunit.core.domain.properties.HasName;
 import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.core.importer.Location;
 import com.tngtech.archunit.junit.AnalyzeClasses;
+import com.tngtech.archunit.junit.ArchTag;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
 import com.tngtech.archunit.library.dependencies.SliceAssignment;
@@ -32,6 +33,7 @@ import org.haarbiter.master.core.state.ClusterState;
 @AnalyzeClasses(
         packages = "org.haarbiter",
         importOptions = {ImportOption.DoNotIncludeTests.class, LayersTest.DoNotIncludeTestJars.class})
+@ArchTag("ci")
 class LayersTest {
     private static final String RULES = "org.haarbiter.master.core.rules";
     private static final String ENDPOINTS = "org.haarbiter.master.core.endpoints";

@@ -43,6 +43,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestMethodOrder;
@@ -51,6 +52,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** Checks the OpenAPI description and the examples of the API reference against three masters with TLS and tokens. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+@Tag("ci")
 class AdminApiTest {
     private static final ObjectMapper JSON = new ObjectMapper();
     private static final Pattern EXAMPLE = Pattern.compile("```sh\n([^`]*)```\n\n```json\n([^`]*)```");

@@ -11,10 +11,12 @@ import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.master.core.state.AuditEvent;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Uses real masters, Raft, connections and agents. Servers and DNS are in memory. */
+@Tag("ci")
 class MemoryArbiterTest {
     @TempDir
     Path directory;

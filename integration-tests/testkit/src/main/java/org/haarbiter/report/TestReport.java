@@ -27,12 +27,9 @@ import org.xml.sax.SAXException;
 
 /**
  * Summarizes a run of {@code scripts/test.sh} from the XML reports of Surefire and Failsafe and from Maven's log: the slowest classes, the
- * skipped tests, the failures and the totals.
+ * skipped tests, the failures and the totals. The script runs this source file without a build, so it may use only the JDK.
  */
 public final class TestReport {
-    /** The selection of the gate, which has tests of several suites. */
-    private static final String GATE = "gate";
-
     /** The suite of all classes named {@code *Test}. Every other suite is a tag of classes named {@code *IT}. */
     private static final String UNIT = "unit";
 
@@ -46,6 +43,7 @@ public final class TestReport {
             Pattern.compile("(?m)^(?:public )?(abstract )?(?:final )?class \\w+(?:<[^{]*?>)?(?:\\s+extends (\\w+))?");
 
     private final List<ClassTime> classes = new ArrayList<>();
+    private final List<String> jobTimes = new ArrayList<>();
     private final List<String> skips = new ArrayList<>();
     private final List<String> failures = new ArrayList<>();
     private final List<String> errors = new ArrayList<>();
@@ -155,8 +153,8 @@ public final class TestReport {
      * Reads the reports of a run.
      *
      * @param home the checkout
-     * @param selection {@code gate}, or the names of suites. The logs and reports of each are below {@code target/tests/NAME},
-     *     where each line of a file named {@code errors} fails the run
+     * @param selection the jobs: suites, or parts such as {@code gate/unit}. The logs and reports of each are below {@code target/tests/NAME},
+     *     where each line of a file named {@code errors} fails the run, and {@code seconds} has the wall and CPU time
      * @param missing the prerequisites that this machine lacks
      */
     TestReport(Path home, List<String> selection, Set<Prerequisite> missing) throws IOException {
@@ -168,6 +166,12 @@ public final class TestReport {
         }
         for (Path file : outputFiles(home, selection, "errors")) {
             errors.addAll(read(file).lines().toList());
+        }
+        for (String job : selection) {
+            for (Path file : outputFiles(home, List.of(job), "seconds")) {
+                String[] seconds = read(file).strip().split(" ", 2);
+                jobTimes.add("%6s s %6s s  %s".formatted(seconds[0], seconds[1], job));
+            }
         }
         Set<String> unfinished = new TreeSet<>();
         STARTED.matcher(log).results().forEach(started -> unfinished.add(started.group(1)));
@@ -197,10 +201,10 @@ public final class TestReport {
                 .forEach(logDirs::add);
     }
 
-    /** Takes {@code CHECKOUT gate|SUITE...}, prints the report, and exits with 1 unless the run succeeded. */
+    /** Takes {@code CHECKOUT JOB...}, prints the report, and exits with 1 unless the run succeeded. */
     public static void main(String[] arguments) throws IOException {
         if (arguments.length < 2) {
-            System.err.println("usage: TestReport CHECKOUT gate|SUITE..., got " + List.of(arguments));
+            System.err.println("usage: TestReport CHECKOUT JOB..., got " + List.of(arguments));
             System.exit(2);
         }
         Set<Prerequisite> missing = new TreeSet<>();
@@ -232,6 +236,7 @@ public final class TestReport {
                     + ". See \"Skipped tests\" in docs/contributing/development.md.");
         }
         return section("Slowest classes", slowest)
+                + section("Wall and CPU time", jobTimes)
                 + section("Skipped", skips)
                 + section("Failed", failures)
                 + section("Logs and data of the failed tests' servers", List.copyOf(logDirs))
@@ -305,18 +310,32 @@ public final class TestReport {
                 errors.add(simpleName(name) + " must have the @Tag of exactly one suite in scripts/suites.txt, but has "
                         + own + ".");
             }
-            boolean inGate = (unitTest || hasTag(name, GATE, sources)) && !hasTag(name, "full-only", sources);
-            if (selection.contains(GATE) ? inGate : own.stream().anyMatch(selection::contains)) {
+            if (own.stream().anyMatch(selection::contains)
+                    || gateAndCiJobs(name, sources).stream().anyMatch(selection::contains)) {
                 expected.add(name);
             }
         });
         return expected;
     }
 
-    /** True if the tag occurs in the class, or in a superclass in its package. */
+    /** The jobs outside the full tier that run tests of a class. It must agree with {@code run_job} in the script. */
+    private static List<String> gateAndCiJobs(String className, Map<String, String> sources) {
+        if (hasTag(className, "full-only", sources)) {
+            return List.of();
+        }
+        boolean unitTest = className.endsWith("Test");
+        String part = unitTest ? UNIT : hasTag(className, "engines", sources) ? "engines" : "system";
+        List<String> tagged = Stream.of("gate", "ci")
+                .filter(tag -> hasTag(className, tag, sources))
+                .map(tag -> tag + "/" + part)
+                .toList();
+        return unitTest && tagged.isEmpty() ? List.of("gate/unit") : tagged;
+    }
+
+    /** True if the tag, of JUnit or ArchUnit, occurs in the class, or in a superclass in its package. */
     private static boolean hasTag(String className, String tag, Map<String, String> sources) {
         String source = sources.getOrDefault(className, "");
-        if (source.contains("@Tag(\"" + tag + "\")")) {
+        if (source.contains("Tag(\"" + tag + "\")")) {
             return true;
         }
         Matcher declaration = CLASS.matcher(source);

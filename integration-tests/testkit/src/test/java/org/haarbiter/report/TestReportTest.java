@@ -159,12 +159,32 @@ class TestReportTest {
         writeSource("NewestIT", "@Tag(\"full-only\")\nclass NewestIT extends Contract<Redis> {}");
         writeSource("OtherIT", "@Tag(\"member\")\nclass OtherIT {}");
         writeReport("gate/unit", "QuickTest", 0.5, "<testcase name=\"a\"/>");
+        output("gate/engines");
 
-        TestReport gate = new TestReport(home, List.of("gate"), Set.of());
+        TestReport gate = new TestReport(home, List.of("gate/unit", "gate/engines"), Set.of());
 
         assertThat(gate.succeeded()).isFalse();
         assertThat(gate.text()).contains(": EngineIT, OmittedTest\n");
         assertThat(report("").text()).contains(": EngineIT, NewestIT, OmittedTest\n");
+    }
+
+    @Test
+    void tagCiMovesClassFromGateUnlessItHasBothTags() throws IOException {
+        writeSource("SlowTest", "@Tag(\"ci\")\nclass SlowTest {}");
+        writeSource("BothTest", "@Tag(\"gate\")\n@Tag(\"ci\")\nclass BothTest {}");
+        writeSource("HostsIT", "@Tag(\"member\")\n@Tag(\"ci\")\nclass HostsIT {}");
+
+        assertThat(textOf("gate/unit")).contains("did not run: BothTest\n");
+        assertThat(textOf("gate/system")).doesNotContain("did not run");
+        assertThat(textOf("ci/unit")).contains("did not run: BothTest, SlowTest\n");
+        assertThat(textOf("ci/system")).contains("did not run: HostsIT\n");
+    }
+
+    @Test
+    void listsWallAndCpuTimeOfEachJob() throws IOException {
+        Files.writeString(output("unit").resolve("seconds"), "90 170\n");
+
+        assertThat(textOf("unit")).contains("Wall and CPU time:\n      90 s    170 s  unit\n");
     }
 
     @Test
@@ -178,6 +198,11 @@ class TestReportTest {
         assertThat(report.text())
                 .containsPattern("MisspeltIT must .* has \\[]")
                 .containsPattern("TwiceIT must .* has \\[engines, member]");
+    }
+
+    private String textOf(String job) throws IOException {
+        output(job);
+        return new TestReport(home, List.of(job), Set.of()).text();
     }
 
     private Path output(String suite) throws IOException {

@@ -39,11 +39,13 @@ import org.haarbiter.member.settings.MemberSettings;
 import org.haarbiter.member.store.ShardStore;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import picocli.CommandLine;
 
 /** Tests the service without a working shard: its only server accepts connections but never responds. */
+@Tag("ci")
 class MemberServerTest {
     private static final int GRACE_MILLIS = 2_500;
 

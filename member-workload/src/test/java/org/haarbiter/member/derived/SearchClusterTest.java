@@ -17,9 +17,11 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.member.settings.MemberSettings;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests how rejections are classified. The consumer continues past a skipped document and reports it as delivered. */
+@Tag("ci")
 class SearchClusterTest {
     private static void put(int status, String response) throws IOException, DerivedStoreException {
         HttpServer node = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);

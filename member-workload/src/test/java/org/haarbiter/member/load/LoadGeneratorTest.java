@@ -12,11 +12,13 @@ import java.util.Map;
 import org.haarbiter.common.http.HttpListener;
 import org.haarbiter.common.http.HttpListener.Reply;
 import org.haarbiter.common.http.HttpListener.Request;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** Runs the load generator and the lookup checker against an in-memory service, with and without defects. */
+@Tag("ci")
 class LoadGeneratorTest {
     enum Defect {
         NONE,

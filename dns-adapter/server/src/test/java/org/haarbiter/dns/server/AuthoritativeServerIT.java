@@ -19,7 +19,7 @@ import org.xbill.DNS.Type;
 
 /** A real BIND and a real Knot as secondaries of the embedded server. */
 @Tag("components")
-@Tag("gate")
+@Tag("ci")
 class AuthoritativeServerIT {
 
     @TempDir

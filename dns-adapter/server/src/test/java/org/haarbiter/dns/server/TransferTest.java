@@ -22,6 +22,7 @@ import org.haarbiter.common.model.HostPort;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -41,6 +42,7 @@ import org.xbill.DNS.ZoneTransferException;
 import org.xbill.DNS.ZoneTransferIn;
 
 /** Tests zone transfers and TSIG. */
+@Tag("ci")
 class TransferTest {
 
     private static final Name ZONE = Name.fromConstantString(DnsFixtures.ZONE);

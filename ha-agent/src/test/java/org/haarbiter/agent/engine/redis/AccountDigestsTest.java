@@ -7,8 +7,10 @@ import java.util.List;
 import org.haarbiter.common.model.ConfigSnapshot;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
+@Tag("ci")
 class AccountDigestsTest {
     private static final String APP = "user app on sanitize-payload #aa #bb ~* &* -@all +@read";
     private static final List<String> INTERNAL = List.of("ha_agent", "repl");

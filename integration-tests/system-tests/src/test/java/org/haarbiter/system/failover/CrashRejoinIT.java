@@ -28,7 +28,7 @@ class CrashRejoinIT {
 
     /** The load is random, and a few of its crashes need a rebuild, as {@code scripts/bench.sh crash-rejoin} shows. */
     @Test
-    @Tag("gate")
+    @Tag("ci")
     void crashedPrimaryRejoinsWithoutCopy() throws Exception {
         try (CrashRejoinScenario scenario = new CrashRejoinScenario(workDir, ServerBinaries.mysql(), 1)) {
             Result result;

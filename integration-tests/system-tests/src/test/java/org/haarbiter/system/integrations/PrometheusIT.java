@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 @Tag("operations")
 class PrometheusIT {
     @Test
-    @Tag("gate")
+    @Tag("ci")
     void shippedConfigurationIsValid() throws IOException {
         assertThat(ServerBinaries.run("promtool", "check", "rules", file("rules.yml")))
                 .contains("SUCCESS");

@@ -61,7 +61,7 @@ import picocli.CommandLine;
 
 /** Tests the member service's transactions on a real server. {@code BindingsTest} assumes this behaviour. */
 @Tag("engines")
-@Tag("gate")
+@Tag("ci")
 class MemberShardsIT {
     private static final Duration TIMEOUT = Duration.ofMinutes(3);
     private static final int TIMEOUT_MILLIS = 60_000;

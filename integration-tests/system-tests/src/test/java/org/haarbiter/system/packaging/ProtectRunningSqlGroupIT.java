@@ -25,7 +25,7 @@ class ProtectRunningSqlGroupIT {
     private static final String TLS = "/var/lib/ha-arbiter/agent-orders/tls/";
     private static final String REPLICA_STATUS = "mariadb -Ee 'SHOW SLAVE STATUS' | grep ";
 
-    /** The gate raises it, because it must pass on a machine of any speed. */
+    /** The suite ci raises it, because it must pass on a machine of any speed. */
     private static final long MAX_GAP_MILLIS = Long.getLong("tutorial.max-gap-millis", 1_000);
 
     /** These variables are not settings: the replication positions, and the server's identity, which a crash or a rebuild replaces. */
@@ -33,7 +33,7 @@ class ProtectRunningSqlGroupIT {
             "'gtid_binlog_pos', 'gtid_binlog_state', 'gtid_current_pos', 'gtid_slave_pos', 'gtid_executed', 'gtid_purged', 'gtid_owned', 'server_uuid', 'server_id'";
 
     @Test
-    @Tag("gate")
+    @Tag("ci")
     void mariadb() throws Exception {
         execute("mariadb");
     }

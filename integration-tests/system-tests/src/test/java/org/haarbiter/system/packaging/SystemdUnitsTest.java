@@ -12,11 +12,13 @@ import java.util.stream.Stream;
 import org.haarbiter.testkit.Checkout;
 import org.haarbiter.testkit.cluster.CommandOutput;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Runs systemd-analyze on the units, if it is installed. */
+@Tag("ci")
 class SystemdUnitsTest {
     private static final Pattern EXPOSURE = Pattern.compile("Overall exposure level for \\S+: ([0-9.]+)");
 

@@ -42,10 +42,12 @@ import org.haarbiter.common.tls.TestCa;
 import org.haarbiter.common.tls.TlsSettings;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** An attacker impersonates the source in order to obtain the replication password. */
+@Tag("ci")
 class MysqlConnectivityCheckTest {
     private static final String PASSWORD = "hunter2";
     private static final String CHALLENGE = "abcdefghijklmnopqrst";

@@ -17,12 +17,14 @@ import java.util.Random;
 import java.util.zip.CRC32;
 import org.haarbiter.common.model.position.MysqlGtidSet;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Uses a real server's log; {@code crashed.sql} lists its transactions. */
+@Tag("ci")
 class BinlogTailTest {
     static final String SERVER = "aaaaaaaa-bbbb-cccc-dddd-0123456789ab";
     private static final int FLAGS = 21;
