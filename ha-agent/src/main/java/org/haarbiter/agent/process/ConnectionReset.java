@@ -19,6 +19,7 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.Severity;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.transport.AddressCache;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -34,6 +35,7 @@ import org.slf4j.LoggerFactory;
 public final class ConnectionReset implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ConnectionReset.class);
 
+    private static final int CAP_NET_ADMIN = 12;
     private static final int AF_NETLINK = 16;
     private static final int AF_INET = 2;
     private static final int AF_INET6 = 10;
@@ -125,15 +127,15 @@ public final class ConnectionReset implements AutoCloseable {
             fd = LibC.socket(AF_NETLINK, LibC.SOCK_RAW | LibC.SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
             pollFd.setInt(0, fd);
             pollFd.setShort(4, (short) LibC.POLLIN);
-            // Destroy a socket that cannot exist: ENOENT means that the operation is supported, other errors give the
-            // reason why not.
+            // Destroy a socket that cannot exist: ENOENT means that the kernel has the operation. The kernel checks the
+            // capability only after it has found a socket (sock_diag_destroy), so ENOENT says nothing about that.
             Arrays.fill(id, (byte) 0);
             id[0] = 0;
             id[1] = 1;
             writeRequest(0, SOCK_DESTROY, (short) (NLM_F_REQUEST | NLM_F_ACK), AF_INET, 0, id, 0);
             LibC.send(fd, out, REQUEST_BYTES, 0);
             int error = firstError();
-            if (error == LibC.EPERM || error == LibC.EACCES) {
+            if (error == LibC.EPERM || error == LibC.EACCES || !ProcessTable.hasCapability(CAP_NET_ADMIN)) {
                 // Containers normally have no capabilities, which must not leave their groups degraded.
                 return ProcessTable.isInContainer()
                         ? cannotReset("it lacks CAP_NET_ADMIN", "This is expected in a container.")
@@ -151,6 +153,10 @@ public final class ConnectionReset implements AutoCloseable {
             return cannotReset(
                     "the kernel's socket diagnostics are unavailable (" + LibC.describe(e) + ")",
                     "Allow the agent to open AF_NETLINK sockets.");
+        } catch (IOException e) {
+            return cannotReset(
+                    "its capabilities are unknown (" + ErrorText.of(e) + ")",
+                    "Allow the agent to read /proc/self/status.");
         }
     }
 

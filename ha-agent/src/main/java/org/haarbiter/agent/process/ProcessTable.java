@@ -123,4 +123,17 @@ public final class ProcessTable {
             return false;
         }
     }
+
+    /** True if this process has an effective capability, given its number in capabilities(7). */
+    static boolean hasCapability(int number) throws IOException {
+        for (String line : Files.readAllLines(Path.of("/proc/self/status"))) {
+            if (line.startsWith("CapEff:")) {
+                return (Long.parseUnsignedLong(
+                                        line.substring("CapEff:".length()).strip(), 16)
+                                & (1L << number))
+                        != 0;
+            }
+        }
+        throw new IOException("/proc/self/status has no field CapEff");
+    }
 }

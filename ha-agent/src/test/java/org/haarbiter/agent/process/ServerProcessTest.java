@@ -291,6 +291,33 @@ class ServerProcessTest {
     }
 
     @Test
+    void resetIsUnavailableWithoutCapability() throws Exception {
+        List<String> command = new ArrayList<>();
+        if ("root".equals(System.getProperty("user.name"))) {
+            command.addAll(List.of("setpriv", "--bounding-set=-net_admin", "--inh-caps=-net_admin"));
+        }
+        command.addAll(List.of(
+                System.getProperty("java.home") + "/bin/java",
+                "-cp",
+                System.getProperty("java.class.path"),
+                ResetSupportMain.class.getName()));
+        Process child = new ProcessBuilder(command).redirectErrorStream(true).start();
+        assertThat(child.inputReader().lines())
+                .anyMatch(line -> line.contains("The agent cannot reset client connections"));
+    }
+
+    /** Prints why its process cannot reset connections. */
+    static final class ResetSupportMain {
+        private ResetSupportMain() {}
+
+        public static void main(String[] arguments) {
+            try (ConnectionReset reset = new ConnectionReset(new HostPort("127.66.1.1", 3306))) {
+                System.out.println(reset.unavailable());
+            }
+        }
+    }
+
+    @Test
     void unknownHostMakesResetUnavailable() {
         try (ConnectionReset reset = new ConnectionReset(new HostPort("no-such-host.invalid", 3306))) {
             assertThat(reset.unavailable())

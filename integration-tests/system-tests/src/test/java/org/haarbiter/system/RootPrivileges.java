@@ -13,18 +13,27 @@ import org.haarbiter.testkit.VirtualNetwork;
 
 /** Skips tests that need root, with a reason that {@code scripts/test.sh} accepts only if the privilege is really missing. */
 public final class RootPrivileges {
+    private static final int CAP_NET_ADMIN = 12;
     private static final int CAP_SYS_ADMIN = 21;
 
     private RootPrivileges() {}
 
     /** True if the tests run as root with CAP_SYS_ADMIN, which root lacks in an unprivileged container. */
     public static boolean canMount() {
+        return isRoot() && hasCapability(CAP_SYS_ADMIN);
+    }
+
+    /** True if the tests have CAP_NET_ADMIN, without which an agent cannot reset connections. */
+    public static boolean hasNetAdmin() {
+        return hasCapability(CAP_NET_ADMIN);
+    }
+
+    private static boolean hasCapability(int number) {
         try (Stream<String> status = Files.lines(Path.of("/proc/self/status"))) {
             String effective = status.filter(line -> line.startsWith("CapEff:"))
                     .findFirst()
                     .orElseThrow();
-            return isRoot()
-                    && new BigInteger(effective.substring("CapEff:".length()).strip(), 16).testBit(CAP_SYS_ADMIN);
+            return new BigInteger(effective.substring("CapEff:".length()).strip(), 16).testBit(number);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

@@ -13,7 +13,9 @@ import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
 import org.awaitility.core.ConditionTimeoutException;
+import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.testkit.BankApplication;
 import org.haarbiter.testkit.BaseSettings;
 import org.haarbiter.testkit.DataClient;
@@ -205,6 +207,18 @@ public final class Demo implements Callable<Integer> {
         // with the primary.
         cluster.api().awaitRecovered(TestCluster.GROUP, cluster.spec().members(), START_TIMEOUT);
         cluster.api().awaitStable();
+        if (!"root".equals(System.getProperty("user.name"))) {
+            // Otherwise the group would always be degraded. An installed agent gets CAP_NET_ADMIN from its unit.
+            cluster.api()
+                    .submit(
+                            new AdminCommand.AckWarning(
+                                    TestCluster.GROUP,
+                                    ProblemCode.CONNECTION_RESET_UNAVAILABLE.name(),
+                                    false,
+                                    "demo",
+                                    "the demo's agents have no privileges"),
+                            START_TIMEOUT);
+        }
         if (verbose) {
             hactl(cluster, "status");
         }

@@ -7,8 +7,10 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.function.Predicate;
 import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.Observation;
+import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerState;
+import org.haarbiter.system.RootPrivileges;
 import org.haarbiter.testkit.DatabaseServer;
 import org.haarbiter.testkit.Polling;
 
@@ -22,6 +24,8 @@ final class EngineNode<S extends DatabaseServer> implements AutoCloseable {
      * wait.
      */
     private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(5);
+
+    private static final boolean HAS_NET_ADMIN = RootPrivileges.hasNetAdmin();
 
     record ExitEvent(String instance, String evidence, long nanos) {}
 
@@ -47,7 +51,35 @@ final class EngineNode<S extends DatabaseServer> implements AutoCloseable {
 
     /** Synchronized, because an engine must be probed by one thread at a time. */
     private synchronized Observation observe(Duration timeout) {
-        return engine.observe(timeout);
+        Observation obs = engine.observe(timeout);
+        if (HAS_NET_ADMIN) {
+            return obs;
+        }
+        // Every observation of an unprivileged agent has this problem, which says nothing about the server.
+        return new Observation(
+                obs.server(),
+                obs.replication(),
+                obs.ackStatus(),
+                obs.sendsAcks(),
+                obs.problems().stream()
+                        .filter(problem -> !isResetUnavailable(problem))
+                        .toList(),
+                obs.data(),
+                obs.priority(),
+                obs.node(),
+                obs.checks(),
+                obs.fullResponse(),
+                obs.dropsUnappliedOnRestart(),
+                obs.ageNanos(),
+                obs.stoppedThreads());
+    }
+
+    boolean canResetConnections() {
+        return HAS_NET_ADMIN && probe().problems().stream().noneMatch(EngineNode::isResetUnavailable);
+    }
+
+    private static boolean isResetUnavailable(Problem problem) {
+        return problem.code() == ProblemCode.CONNECTION_RESET_UNAVAILABLE;
     }
 
     /** A probe that times out repeats the previous observation, which may predate the command being awaited. */

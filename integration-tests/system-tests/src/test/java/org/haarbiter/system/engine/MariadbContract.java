@@ -234,7 +234,7 @@ abstract class MariadbContract extends SqlContract {
     @Test
     void disconnectedCommitIsReleasedForBackup() throws Exception {
         EngineNode<SqlServer> primary = startPrimaryWithoutReplica();
-        assumeTrue(!hasProblem(primary.probe(), ProblemCode.CONNECTION_RESET_UNAVAILABLE), "needs SOCK_DESTROY");
+        assumeTrue(primary.canResetConnections(), "needs SOCK_DESTROY");
         startBlocked(primary, "INSERT INTO app.writes VALUES (1)", 1);
         awaitDisconnectedCommit(primary);
         Process localWrite = startOnSocket(primary, "INSERT INTO app.writes VALUES (2)");
@@ -274,7 +274,7 @@ abstract class MariadbContract extends SqlContract {
     @Test
     void serverIsKilledOnceIfAgentCannotAcknowledgeDisconnectedCommit() throws Exception {
         EngineNode<SqlServer> primary = startPrimaryWithoutReplica();
-        assumeTrue(!hasProblem(primary.probe(), ProblemCode.CONNECTION_RESET_UNAVAILABLE), "needs SOCK_DESTROY");
+        assumeTrue(primary.canResetConnections(), "needs SOCK_DESTROY");
         primary.server.executeAsRoot("SET sql_log_bin=0", "ALTER USER repl REQUIRE X509");
         startBlocked(primary, "INSERT INTO app.writes VALUES (1)", 1);
         awaitDisconnectedCommit(primary);
@@ -424,7 +424,7 @@ abstract class MariadbContract extends SqlContract {
     @ValueSource(booleans = {false, true})
     void promotionCompletesWaitingCommitsOnlyIfItsPositionHasThem(boolean selected) throws Exception {
         EngineNode<SqlServer> primary = startFencedWithWaitingCommits();
-        assumeTrue(!hasProblem(primary.probe(), ProblemCode.CONNECTION_RESET_UNAVAILABLE), "needs SOCK_DESTROY");
+        assumeTrue(primary.canResetConnections(), "needs SOCK_DESTROY");
         Observation fenced = primary.probe();
 
         primary.engine.promote(

@@ -373,8 +373,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         // As in a backup.
         replica.server.executeAsRoot("STOP REPLICA SQL_THREAD");
         primary.write(3);
-        boolean keepsRelayLog = replica.server instanceof MysqlServer
-                || !hasProblem(replica.probe(), ProblemCode.CONNECTION_RESET_UNAVAILABLE);
+        boolean keepsRelayLog = replica.server instanceof MysqlServer || replica.canResetConnections();
         Path relayLog = replica.server.dataDir().resolve(replicaStatus(replica.server, "Relay_Log_File"));
         byte[] received = Files.readAllBytes(relayLog);
         replica.engine.follow(
