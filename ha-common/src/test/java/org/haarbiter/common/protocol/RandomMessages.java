@@ -293,6 +293,8 @@ public final class RandomMessages {
     private String text(int maxLength) {
         int[] codePoints = random.ints(random.nextInt(maxLength / 2), 1, 0x2_0000)
                 .filter(point -> point < Character.MIN_SURROGATE || point > Character.MAX_SURROGATE)
+                // A later Java may assign a code point to a format character, and then reads recorded text differently.
+                .map(point -> Character.isDefined(point) ? point : '?')
                 .toArray();
         // The decoder sanitizes text, so only sanitized text survives a round trip.
         return TextSanitizer.sanitize(new String(codePoints, 0, codePoints.length));
