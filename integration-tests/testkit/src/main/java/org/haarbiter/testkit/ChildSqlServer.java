@@ -15,6 +15,9 @@ import org.jspecify.annotations.Nullable;
 /** The base class of MySQL and MariaDB servers. Provides the location of their tools, and JDBC access. */
 abstract class ChildSqlServer extends ChildServer implements SqlServer {
 
+    /** The servers run as the tests' user. They refuse to run as root unless that user is named. */
+    static final String USER = System.getProperty("user.name");
+
     private static final int ACCESS_DENIED = 1045;
 
     /** The exit code with which the server requests a restart, for example after CLONE. */
@@ -45,6 +48,7 @@ abstract class ChildSqlServer extends ChildServer implements SqlServer {
     /** The lines that end both engines' configuration: identity, address, files, and the test's own settings. */
     String commonConfiguration() {
         StringBuilder text = new StringBuilder();
+        text.append("user=").append(USER).append('\n');
         text.append("server_id=").append(serverId()).append('\n');
         text.append("bind_address=").append(address().host()).append('\n');
         text.append("port=").append(address().port()).append('\n');

@@ -59,7 +59,6 @@ public final class MariadbServer extends ChildSqlServer {
     String configuration() {
         StringBuilder text = new StringBuilder("""
                 [mariadbd]
-                user=root
                 skip_name_resolve=ON
                 skip_ssl
                 log_bin=binlog
@@ -86,7 +85,7 @@ public final class MariadbServer extends ChildSqlServer {
                 List.of(
                         installer().toString(),
                         "--no-defaults",
-                        "--user=root",
+                        "--user=" + USER,
                         "--datadir=" + dataDir,
                         "--auth-root-authentication-method=normal",
                         "--skip-test-db",
@@ -97,7 +96,7 @@ public final class MariadbServer extends ChildSqlServer {
                         program.path().toString(),
                         "--no-defaults",
                         "--bootstrap",
-                        "--user=root",
+                        "--user=" + USER,
                         "--datadir=" + dataDir,
                         "--innodb-log-file-size=64M"),
                 accounts());

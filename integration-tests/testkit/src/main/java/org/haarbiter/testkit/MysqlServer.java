@@ -108,7 +108,6 @@ public final class MysqlServer extends ChildSqlServer {
     String configuration() {
         String settings = """
                 [mysqld]
-                user=root
                 mysqlx=OFF
                 skip_name_resolve=ON
                 secure_file_priv=NULL
@@ -163,7 +162,7 @@ public final class MysqlServer extends ChildSqlServer {
                             program.path().toString(),
                             "--no-defaults",
                             "--initialize-insecure",
-                            "--user=root",
+                            "--user=" + USER,
                             "--datadir=" + dataDir,
                             "--skip-log-bin",
                             "--innodb-redo-log-capacity=8M",

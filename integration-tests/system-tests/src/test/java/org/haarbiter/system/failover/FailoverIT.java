@@ -31,7 +31,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 /**
  * Injects faults into a real primary under load. Afterwards there is one writable primary, no acknowledged write is
  * lost, there was no split brain, DNS resolves to the new primary, and the audit log has the switch. Partitions need
- * root. {@link IntegrationsIT} covers killing MariaDB.
+ * root.
  */
 @Tag("failover")
 class FailoverIT {
@@ -59,9 +59,16 @@ class FailoverIT {
     }
 
     @Test
-    @Tag("gate")
+    @Tag("ci")
     void partitionedMariadbPrimaryIsReplaced() throws IOException, SQLException {
         failedPrimaryIsReplacedWithoutDataLoss(TestClusterSpec.Engine.MARIADB, Fault.PARTITION);
+    }
+
+    /** Needs no privileges, unlike the partition. */
+    @Test
+    @Tag("gate")
+    void killedMariadbPrimaryIsReplaced() throws IOException, SQLException {
+        failedPrimaryIsReplacedWithoutDataLoss(TestClusterSpec.Engine.MARIADB, Fault.KILL);
     }
 
     /** Redis replicates asynchronously, so only a client that waits for a replica is safe from loss. */
