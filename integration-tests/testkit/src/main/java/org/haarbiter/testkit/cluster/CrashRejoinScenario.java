@@ -41,7 +41,7 @@ public final class CrashRejoinScenario implements AutoCloseable {
     public enum Variant {
         /** Nothing. */
         PLAIN_KILL,
-        /** Nothing else. */
+        /** The agent is suspended until the crash, so that it cannot let the replicas reconnect. */
         WAITING_COMMITS,
         /** The agent dies and starts together with the server, as in a power loss. */
         REBOOT,
@@ -57,6 +57,10 @@ public final class CrashRejoinScenario implements AutoCloseable {
         FORCED_START,
         /** The load includes statements that crash recovery cannot undo. */
         IRREVERSIBLE;
+
+        private boolean freezesAgent() {
+            return this == WAITING_COMMITS || commitsTail();
+        }
 
         private boolean commitsTail() {
             return this == COMMITTED_TAIL || this == FORCED_START;
@@ -198,11 +202,17 @@ public final class CrashRejoinScenario implements AutoCloseable {
             if (variant == Variant.REBOOT) {
                 agent.kill9();
                 agent.awaitExit(TIMEOUT);
-            } else if (variant.commitsTail()) {
+            } else if (variant.freezesAgent()) {
                 agent.freeze();
             }
             if (variant != Variant.PLAIN_KILL) {
                 admin.execute("SET GLOBAL offline_mode=1");
+                // Without a further transaction, the replicas have everything. None comes if all sessions already wait.
+                List<Long> sizes = binlogSizes(primary);
+                Polling.becomesTrue(
+                        Duration.ofSeconds(1),
+                        Duration.ofMillis(2),
+                        () -> !binlogSizes(primary).equals(sizes));
                 Thread.sleep(10 + random.nextInt(30));
                 if (variant == Variant.REBOOT) {
                     Polling.await("a commit waits for an ack", TIMEOUT)
@@ -220,10 +230,20 @@ public final class CrashRejoinScenario implements AutoCloseable {
             }
             Set<Long> acknowledged = workload.crash();
             primary.awaitExit(TIMEOUT);
-            if (variant.commitsTail()) {
+            if (variant.freezesAgent()) {
                 agent.thaw();
             }
             return acknowledged;
+        }
+    }
+
+    /** Reads the files, because SHOW BINARY LOGS waits for a rotation, which waits for the commits. */
+    private static List<Long> binlogSizes(SqlServer server) throws IOException {
+        try (Stream<Path> files = Files.list(server.dataDir())) {
+            return files.filter(file -> String.valueOf(file.getFileName()).matches("binlog\\.\\d+"))
+                    .sorted()
+                    .map(file -> file.toFile().length())
+                    .toList();
         }
     }
 
