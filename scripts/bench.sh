@@ -39,7 +39,8 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
   reuse their processes, so all but their first failovers are warm.
 
   The data is in memory if /dev/shm has 4 GB free, and 1 ms is added to each flush of a server, agent or master. Every benchmark
-  accepts --flush-millis MS to change that. The default is 0 with --work and --baseline containers, which use a real disk.
+  accepts --flush-millis MS to change that. The default is 0 with --work and --baseline containers, which use a real disk. It is
+  also 0 for survive, member and publish, whose loads an adopted group cannot sustain at 1 ms (see overhead).
 
   failover   Injects a fault into the primary of a real group under load, N times (default 5). Each run starts new masters, agents
              and servers, and measures their first failover with a client that uses the DNS name. Prints min, median, p99 and max
@@ -129,6 +130,8 @@ EOF
 beside() {
   local other=${1:-} rounds=${2:-} bench=${3:-} pattern unit round side
   [ -x "$other/scripts/bench.sh" ] || die "beside: '$other' has no scripts/bench.sh (must be a checkout of this project)"
+  [ "$HA_FLUSH_MILLIS" = 0 ] || grep -q flush-millis "$other/scripts/bench.sh" ||
+    die "beside: '$other' cannot delay flushes, so give --flush-millis 0. Its servers also have other settings."
   [[ $rounds =~ ^[1-9][0-9]?$ ]] || die "beside: '$rounds' rounds (must be 1 to 99)"
   case $bench in
     failover) pattern='s/^run *[0-9]*: outage *\([0-9.]*\) ms.*/\1/p' unit='outage, ms' ;;
@@ -156,6 +159,7 @@ beside() {
 
 flush_millis=1
 [[ ! " $* " =~ \ (--work[\ =]|--baseline[\ =]containers) ]] || flush_millis=0
+[[ ${1:-} != @(survive|member|publish) ]] || flush_millis=0
 take_flush_option "$flush_millis" "$@"
 set -- "${other_arguments[@]}"
 command=${1:-}

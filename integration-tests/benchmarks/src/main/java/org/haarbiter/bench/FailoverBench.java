@@ -95,8 +95,8 @@ public final class FailoverBench implements Callable<Integer> {
                             + " dynamic updates)")
     private boolean embeddedDns;
 
-    @Option(names = "--rate", defaultValue = "1000", description = "writes per second (default: ${DEFAULT-VALUE})")
-    private int rate = 1_000;
+    @Option(names = "--rate", defaultValue = "200", description = "writes per second (default: ${DEFAULT-VALUE})")
+    private int rate = 200;
 
     @Option(
             names = "--wait",
@@ -298,7 +298,7 @@ public final class FailoverBench implements Callable<Integer> {
 
     private String conditions() {
         return "conditions: " + members() + " " + engine.label() + " members, fault " + fault.label() + ", profile "
-                + profileName() + ", client " + client().label() + ", "
+                + profileName() + ", client " + client().label() + ", up to " + rate + " writes a second, "
                 + (warm ? "warm processes (warm-up failovers: " + warmUps() + ")" : "first failover of new processes");
     }
 

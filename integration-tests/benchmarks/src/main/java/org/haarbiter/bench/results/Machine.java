@@ -1,11 +1,13 @@
 package org.haarbiter.bench.results;
 
 import java.io.IOException;
+import java.math.BigDecimal;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
+import org.haarbiter.testkit.FlushDelay;
 
 /** Describes this machine, and measures how busy it is. */
 final class Machine {
@@ -14,17 +16,20 @@ final class Machine {
 
     private Machine() {}
 
+    /** Runs with different descriptions are never combined. */
     static String describe() throws IOException {
+        BigDecimal flushMillis = FlushDelay.CONFIGURED.millis();
         return "%d cores (%s), Linux %s, Java %s"
-                .formatted(
-                        Runtime.getRuntime().availableProcessors(),
-                        Files.readAllLines(Path.of("/proc/cpuinfo")).stream()
-                                .filter(line -> line.startsWith("model name"))
-                                .map(line -> line.replaceFirst(".*: ", ""))
-                                .findFirst()
-                                .orElse(System.getProperty("os.arch")),
-                        System.getProperty("os.version").replaceFirst("-.*", ""),
-                        System.getProperty("java.version"));
+                        .formatted(
+                                Runtime.getRuntime().availableProcessors(),
+                                Files.readAllLines(Path.of("/proc/cpuinfo")).stream()
+                                        .filter(line -> line.startsWith("model name"))
+                                        .map(line -> line.replaceFirst(".*: ", ""))
+                                        .findFirst()
+                                        .orElse(System.getProperty("os.arch")),
+                                System.getProperty("os.version").replaceFirst("-.*", ""),
+                                System.getProperty("java.version"))
+                + (flushMillis.signum() == 0 ? "" : ", " + flushMillis + " ms added to each flush");
     }
 
     /**
