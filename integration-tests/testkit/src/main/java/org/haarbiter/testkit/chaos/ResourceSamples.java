@@ -104,7 +104,7 @@ final class ResourceSamples {
                 long bytes = entry.length();
                 sample.put(Resource.NEW_LOG_KB, (bytes - loggedBytes) >> 10);
                 loggedBytes = bytes;
-            } else if (!name.equals("hooks.log")) {
+            } else if (!name.matches("hooks\\.log|(raft|state)\\.(disk|backup)")) {
                 sample.merge(resourceOf(name), kilobytes(entry), Long::sum);
             }
         }
