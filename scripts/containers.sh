@@ -14,6 +14,11 @@ remove_test_containers() {
 
 stop_containers() {
   ! docker info >/dev/null 2>&1 || remove_test_containers
+  stop_engine
+}
+
+# Stops the engine if this script has started it.
+stop_engine() {
   if [ -n "$engine_pid" ]; then
     kill "$engine_pid" 2>/dev/null || true
     wait "$engine_pid" || true

@@ -41,14 +41,15 @@ enter() {
 }" </dev/null
 }
 
-trap stop_containers EXIT
+# After an interrupted suite, stop_containers finds the container by this name.
+name=ha-arbiter-testdebian-$$
+trap 'docker rm --force "$name" >/dev/null 2>&1 || true; stop_engine' EXIT
 prepare_fresh_machines >&2
 [ -z "${HA_NO_CONTAINERS:-}" ] || die "no container engine: $HA_NO_CONTAINERS"
 image=HA_DEBIAN_$1_IMAGE authorities=/usr/local/share/ca-certificates
 APT_SETTINGS=$(apt-config dump | grep -E '^Acquire::(https?::|Check-)' || true)
 export APT_SETTINGS
-# stop_containers finds the container by this name.
-options=(--rm --interactive --network host --name "ha-arbiter-testdebian-$$" --env APT_SETTINGS)
+options=(--rm --interactive --network host --name "$name" --env APT_SETTINGS)
 [ ! -d "$HOME/.m2" ] || options+=(--volume "$HOME/.m2:/mnt/m2:ro")
 [ ! -d "$authorities" ] || options+=(--volume "$authorities:$authorities:ro")
 tar --create --directory "$home" --exclude target --exclude node_modules . |

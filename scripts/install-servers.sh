@@ -588,8 +588,8 @@ need_docker() {
 # Machines that have only what the README asks for.
 install_fresh_machines() {
   need_docker
-  root_file_system debian-12 bookworm openjdk-17-jdk-headless,maven,sudo
-  root_file_system debian-13 trixie openjdk-21-jdk-headless,maven,sudo
+  root_file_system debian-12 bookworm openjdk-17-jdk-headless,maven,sudo,passwd
+  root_file_system debian-13 trixie openjdk-21-jdk-headless,maven,sudo,passwd
 }
 
 install_containers() {
