@@ -39,8 +39,6 @@ public interface Host {
             public <T> T call(Callable<T> task) throws Exception {
                 return task.call();
             }
-
-            
         };
     }
 }

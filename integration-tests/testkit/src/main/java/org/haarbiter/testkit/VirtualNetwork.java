@@ -132,8 +132,6 @@ public final class VirtualNetwork implements AutoCloseable {
             }
         }
 
-        
-
         @Override
         public String toString() {
             return name + " (" + address + ")";

@@ -555,8 +555,6 @@ class HostNamesIT {
             public <T> T call(Callable<T> task) throws Exception {
                 return node.call(task);
             }
-
-            
         };
     }
 
