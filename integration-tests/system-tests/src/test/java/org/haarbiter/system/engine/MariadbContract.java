@@ -57,6 +57,7 @@ import org.haarbiter.testkit.ServerBinaries;
 import org.haarbiter.testkit.ServerSpec;
 import org.haarbiter.testkit.SqlServer;
 import org.haarbiter.testkit.TestAccount;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -232,13 +233,15 @@ abstract class MariadbContract extends SqlContract {
 
     /** A rebuild's backup must not wait forever for the ack of the replica that it rebuilds. */
     @Test
+    @Tag("gate")
     void disconnectedCommitIsReleasedForBackup() throws Exception {
         EngineNode<SqlServer> primary = startPrimaryWithoutReplica();
-        assumeTrue(primary.canResetConnections(), "needs SOCK_DESTROY");
         startBlocked(primary, "INSERT INTO app.writes VALUES (1)", 1);
         awaitDisconnectedCommit(primary);
         Process localWrite = startOnSocket(primary, "INSERT INTO app.writes VALUES (2)");
         awaitCommits(primary, 2);
+        startBlocked(primary, "INSERT INTO app.writes VALUES (3)", 3);
+        startBlocked(primary, "INSERT INTO app.writes VALUES (4)", 4);
         Process backup = startOnSocket(primary, "BACKUP STAGE START;BACKUP STAGE BLOCK_COMMIT;BACKUP STAGE END");
 
         primary.await("the end of the backup", obs -> !backup.isAlive());

@@ -32,14 +32,21 @@ public final class MariadbOfflineMode {
     /** Disconnects the clients on the Unix socket whose commits wait. */
     public static final String DISCONNECT_LOCAL_COMMITS = killCommitsSoftly("HOST NOT LIKE '%:%'");
 
+    /** Disconnects all clients on TCP, for an agent that cannot reset their connections. Their commits keep waiting. */
+    public static final String DISCONNECT_REMOTE_CLIENTS = killSoftly("HOST LIKE '%:%' AND COMMAND<>'Binlog Dump'");
+
     /** Makes the queued commits whose clients have cancelled them wait for an ack again. They would skip it for their whole group. */
     public static final String REVOKE_CANCELLATIONS = killCommitsSoftly("COMMAND='Killed'");
 
     private MariadbOfflineMode() {}
 
     private static String killCommitsSoftly(String condition) {
+        return killSoftly(COMMITS + " AND " + condition);
+    }
+
+    private static String killSoftly(String condition) {
         return BEGIN_BLOCK + " FOR s IN (SELECT ID FROM information_schema.PROCESSLIST WHERE USER<>'system user' AND "
-                + COMMITS + " AND " + condition + ") DO KILL SOFT s.ID; END FOR; END";
+                + condition + ") DO KILL SOFT s.ID; END FOR; END";
     }
 
     private static String exists(String condition) {

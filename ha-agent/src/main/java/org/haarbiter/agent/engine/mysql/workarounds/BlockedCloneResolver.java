@@ -140,15 +140,23 @@ final class BlockedCloneResolver implements AutoCloseable {
             }
             // Before the reset, so that it includes no commit of a client that connects afterwards.
             AgentReplica.LogPosition end = agentReplica.endOfLog(connection, server, deadline);
-            if (connectionReset.reset() >= 0) {
-                // A client that is still connected would see its unacknowledged commit succeed.
-                if (end != null) {
-                    connection.run(server, MariadbOfflineMode.DISCONNECT_LOCAL_COMMITS, deadline);
-                }
+            // A client that is still connected would see its unacknowledged commit succeed.
+            boolean reset = connectionReset.reset() >= 0;
+            if (end != null) {
+                connection.run(server, MariadbOfflineMode.DISCONNECT_LOCAL_COMMITS, deadline);
+            }
+            if (reset) {
                 writeResolver.disconnectRemote(connection, server, deadline);
-                if (!connection.run(server, KILLED_WAITER_SQL, deadline).get(0).isEmpty()) {
-                    agentReplica.acknowledge(end, connection, server, deadline);
-                }
+            } else if (end != null) {
+                // A hard kill of one session would complete its whole commit group, whose other clients are connected.
+                connection.run(server, MariadbOfflineMode.DISCONNECT_REMOTE_CLIENTS, deadline);
+            } else {
+                LOG.warn(
+                        "cannot release the waiting commits: the agent can neither reset connections nor acknowledge commits");
+                return;
+            }
+            if (!connection.run(server, KILLED_WAITER_SQL, deadline).get(0).isEmpty()) {
+                agentReplica.acknowledge(end, connection, server, deadline);
             }
         } catch (MysqlException e) {
             if (e.kind() == MysqlException.Kind.CONNECTION_LOST) {
