@@ -141,6 +141,17 @@ public final class AgentReplica {
         return acks.get();
     }
 
+    /** True if the agent can log in as a replica now. Acknowledges nothing, and a failure does not count for {@link #hasFailed}. */
+    boolean canConnect(long deadline) {
+        try {
+            connect(deadline).close();
+            return true;
+        } catch (MysqlException | IOException | GeneralSecurityException e) {
+            LOG.warn("cannot connect as a replica: {}", ErrorText.of(e));
+            return false;
+        }
+    }
+
     /** Opens a replica's session. It uses TLS if the server offers it, because the account may require it. */
     MysqlConnection connect(long deadline) throws MysqlException, IOException, GeneralSecurityException {
         SourceTlsVerifier verifier = SourceTlsVerifier.of(local.channelTls().current(), true);

@@ -142,18 +142,19 @@ final class BlockedCloneResolver implements AutoCloseable {
             AgentReplica.LogPosition end = agentReplica.endOfLog(connection, server, deadline);
             // A client that is still connected would see its unacknowledged commit succeed.
             boolean reset = connectionReset.reset() >= 0;
+            if (!reset && (end == null || !agentReplica.canConnect(deadline))) {
+                // After KILL SOFT, only a kill of the server would end the wait.
+                LOG.warn("cannot release the waiting commits: the agent can neither reset connections nor send an ack");
+                return;
+            }
             if (end != null) {
                 connection.run(server, MariadbOfflineMode.DISCONNECT_LOCAL_COMMITS, deadline);
             }
             if (reset) {
                 writeResolver.disconnectRemote(connection, server, deadline);
-            } else if (end != null) {
+            } else {
                 // A hard kill of one session would complete its whole commit group, whose other clients are connected.
                 connection.run(server, MariadbOfflineMode.DISCONNECT_REMOTE_CLIENTS, deadline);
-            } else {
-                LOG.warn(
-                        "cannot release the waiting commits: the agent can neither reset connections nor acknowledge commits");
-                return;
             }
             if (!connection.run(server, KILLED_WAITER_SQL, deadline).get(0).isEmpty()) {
                 agentReplica.acknowledge(end, connection, server, deadline);
