@@ -94,8 +94,11 @@ public final class LoopbackDisk implements AutoCloseable {
     }
 
     private void mount() throws IOException {
-        // With discard, deleted files free their space in the image, which is usually in memory.
-        Shell.run(List.of("mount", "-o", "loop,discard,noinit_itable", image.toString(), directory.toString()), "");
+        // With discard, deleted files free their space in the image, which is usually in memory. The image
+        // itself never loses power, so barriers would only add to the time of a flush.
+        Shell.run(
+                List.of("mount", "-o", "loop,discard,nobarrier,noinit_itable", image.toString(), directory.toString()),
+                "");
     }
 
     /** Makes everything durable that has been written so far. */
