@@ -39,6 +39,7 @@ EOF
 }
 
 engine=mysql
+fault=kill
 may_fall_back=true
 servers=(bind)
 program=Demo
@@ -49,6 +50,7 @@ while [ $# -gt 0 ]; do
     --engine | --fault | --wait)
       [ $# -ge 2 ] || die "$1 needs a value (see --help)"
       [ "$1" = --engine ] && engine=$2 may_fall_back=false
+      [ "$1" = --fault ] && fault=$2
       arguments+=("$1" "$2")
       shift
       ;;
@@ -71,6 +73,8 @@ while [ $# -gt 0 ]; do
   shift
 done
 case $engine in mysql | mariadb | redis | elasticsearch) ;; *) die "--engine $engine: must be mysql, mariadb, redis or elasticsearch" ;; esac
+[[ $program != Demo || $fault == @(kill|hang|partition|power-loss|switchover) ]] ||
+  die "--fault $fault: must be kill, hang, partition, power-loss or switchover"
 if [[ $program != Demo && " ${arguments[*]} " =~ \ (--engine|--wait|--heavy|--verbose)\  ]]; then
   die "${BASH_REMATCH[1]} cannot be combined with --workload (see --help)"
 elif $light; then

@@ -184,16 +184,15 @@ need_mmdebstrap() {
 # unpack_from_debian NAME DIRECTORY SUITE PACKAGE,...: unpacks packages of a Debian suite into $servers_dir/DIRECTORY.building, without
 # installing anything; sets $building to that directory, and $loader to the dynamic loader in it.
 unpack_from_debian() {
-  local name=$1 mirror mode=chrootless
-  # That mode needs no privileges, and mmdebstrap 1.5 rejects it for root.
-  [ "$(id -u)" -ne 0 ] || mode=root
+  local name=$1 mirror
   need_mmdebstrap
   say "$name: unpacking it into $servers_dir/$2 (about 10 s)"
   mkdir -p "$servers_dir"
   building=$servers_dir/$2.building
   rm -rf "$building"
   # Check-Valid-Until: the release file of unstable is valid for a week only, a mirror's copy may be older.
-  mmdebstrap --quiet --mode="$mode" --variant=extract --aptopt='Acquire::Check-Valid-Until "false"' \
+  # The mode chrootless needs no privileges. Its check protects root from the packages' scripts, and the variant extract runs none.
+  mmdebstrap --quiet --mode=chrootless --skip=check/chrootless --variant=extract --aptopt='Acquire::Check-Valid-Until "false"' \
     --include="$4" "$3" "$building" ${mirror:+"deb [signed-by=$keyring] $mirror $3 main"} ||
     fail "mmdebstrap could not download $name. Check the network and HA_DEBIAN_MIRROR, or set $(variable_of "$name") to an installed one$(needed "$name")."
   loader=$(cd "$building" && find usr/lib usr/lib64 -maxdepth 1 -name 'ld-linux-*.so.*' 2>/dev/null | head -n 1)
@@ -673,4 +672,4 @@ for what in "$@"; do
   "install_${what//-/_}"
 done
 install_tools
-say "everything is installed"
+say "ready: $*"

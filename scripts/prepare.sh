@@ -79,8 +79,13 @@ build() {
 # install_and_build MODULE SERVER...: does both at once, because each leaves a CPU idle for much of its time.
 install_and_build() {
   # It reads a password for sudo from the terminal, and Ctrl-C reaches it, unlike a background job.
+  trap explain_setup_failure ERR
   { "$home/scripts/install-servers.sh" "${@:2}" >&3 | build "$1"; } 3>&1
+  trap - ERR
 }
+
+# The trap for an installation beside a build, whose later lines would hide the error. With "||", set -e would not apply to either.
+explain_setup_failure() { die "the installation or the build has failed: see the error above"; }
 
 # maven_tests NAME OPTION|GOAL...: tests the existing build without changing it. The reports go to target/tests/NAME. The phase
 # test-compile compiles nothing here, but lets the modules find each other.

@@ -271,7 +271,9 @@ if [ "${#pending[@]}" -gt 0 ]; then
   started=$EPOCHSECONDS SECONDS=0
   say "installing missing servers and building; Maven's output goes to $output"
   # Both at once, as in install_and_build.
+  trap explain_setup_failure ERR
   { { $resume || install_servers; } >&3 | build_for_pending_jobs; } 3>&1
+  trap - ERR
   machine=$(describe_machine "$tier" | digest)
   ! contains containers "${pending[@]}" || prepare_containers
   ! contains quick-start "${pending[@]}" || prepare_fresh_machines
