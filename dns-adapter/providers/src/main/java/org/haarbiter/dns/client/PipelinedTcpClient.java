@@ -31,6 +31,12 @@ final class PipelinedTcpClient {
     /** The maximum number of messages in flight. Each needs a unique ID out of 65,536. */
     private static final int MAX_IN_FLIGHT = 10_000;
 
+    /**
+     * A connection whose replies pause for this long is replaced. BIND 9.20 sometimes stops reading from a connection that
+     * has over a hundred queries in flight, without closing it. Longer than a round trip and one TCP retransmission.
+     */
+    private static final long STALL_NANOS = 500_000_000;
+
     private final InetSocketAddress server;
     private final List<SignedRequest> messages;
     private final @Nullable DnsReply[] replies;
@@ -50,8 +56,8 @@ final class PipelinedTcpClient {
      * Sends the messages and returns one reply per message, in input order. Messages that are too large for DNS are not
      * sent.
      *
-     * @param retry whether to resend unanswered messages on a new connection when the server closes one, as long as
-     *     each connection yields some replies
+     * @param retry whether to resend unanswered messages on a new connection when the server closes one or stalls,
+     *     as long as each connection yields some replies
      * @param firstReplyDeadlineNanos the deadline for the first reply
      */
     List<DnsReply> run(boolean retry, long firstReplyDeadlineNanos, long deadlineNanos) {
@@ -63,7 +69,7 @@ final class PipelinedTcpClient {
                 break;
             }
             try {
-                exchange(firstReplyDeadlineNanos, deadlineNanos);
+                exchange(retry, firstReplyDeadlineNanos, deadlineNanos);
             } catch (SocketTimeoutException e) {
                 failure = new DnsReply(DnsReply.Kind.NO_RESPONSE, null, "no response over TCP");
             } catch (EOFException e) {
@@ -115,13 +121,16 @@ final class PipelinedTcpClient {
         }
     }
 
-    private void exchange(long firstReplyDeadlineNanos, long deadlineNanos) throws IOException {
+    /** Returns when all messages are answered or, with {@code retry}, when the replies have begun and then stalled. */
+    private void exchange(boolean retry, long firstReplyDeadlineNanos, long deadlineNanos) throws IOException {
         try (Selector selector = Selector.open();
                 SocketChannel channel = SocketChannel.open()) {
             channel.configureBlocking(false);
             channel.setOption(StandardSocketOptions.TCP_NODELAY, true);
             boolean connected = channel.connect(server);
             SelectionKey key = channel.register(selector, SelectionKey.OP_CONNECT);
+            int earlierReplies = replyCount;
+            long lastReadNanos = System.nanoTime();
             while (true) {
                 if (connected) {
                     fillWriteBuffer();
@@ -137,15 +146,22 @@ final class PipelinedTcpClient {
                 if (millis <= 0) {
                     throw new SocketTimeoutException("timed out");
                 }
-                selector.select(millis);
+                if (retry && replyCount > earlierReplies) {
+                    millis = Math.min(millis, (lastReadNanos + STALL_NANOS - System.nanoTime()) / 1_000_000);
+                    if (millis <= 0) {
+                        return;
+                    }
+                }
+                boolean ready = selector.select(millis) > 0;
                 selector.selectedKeys().clear();
                 if (Thread.currentThread().isInterrupted()) {
                     throw new InterruptedIOException("this process is stopping");
                 }
                 if (!connected) {
                     connected = channel.finishConnect();
-                } else if (key.isReadable()) {
+                } else if (ready && key.isReadable()) {
                     read(channel);
+                    lastReadNanos = System.nanoTime();
                 }
             }
         }

@@ -13,6 +13,7 @@ import java.util.Base64;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
 import javax.crypto.spec.SecretKeySpec;
 import org.haarbiter.common.model.HostPort;
@@ -561,6 +562,20 @@ class Rfc2136ProviderTest {
             assertThat(provider.readBack(groups(20, 1), Duration.ofSeconds(20)))
                     .hasSize(20)
                     .allSatisfy(results -> assertThat(results.get(0).detail()).contains("7 (must be 1)"));
+            assertThat(server.connections()).isGreaterThan(1);
+        }
+    }
+
+    @Test
+    void largeReadContinuesOnNewConnectionAfterStall() throws IOException {
+        AtomicInteger queries = new AtomicInteger();
+        try (FakeDnsServer server = new FakeDnsServer(
+                        request -> queries.incrementAndGet() == 30 ? List.of() : List.of(answerQuery(request)));
+                Rfc2136Provider provider = provider(server.endpoint())) {
+            assertThat(provider.readBack(groups(50, 1), Duration.ofSeconds(20)))
+                    .extracting(results -> results.get(0).state())
+                    .hasSize(50)
+                    .containsOnly(VerificationResult.State.DIFFERS);
             assertThat(server.connections()).isGreaterThan(1);
         }
     }
