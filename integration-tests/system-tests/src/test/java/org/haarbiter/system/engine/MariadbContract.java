@@ -254,7 +254,15 @@ abstract class MariadbContract extends SqlContract {
 
     private Process startOnSocket(EngineNode<SqlServer> node, String sql) throws IOException {
         Process client = new ProcessBuilder(
-                        "mariadb", "--no-defaults", "-S", node.server.socket().toString(), "-u", "root", "-e", sql)
+                        "mariadb",
+                        "--no-defaults",
+                        "--skip-ssl",
+                        "-S",
+                        node.server.socket().toString(),
+                        "-u",
+                        "root",
+                        "-e",
+                        sql)
                 .redirectError(ProcessBuilder.Redirect.INHERIT)
                 .start();
         resources.add(client::destroyForcibly);
