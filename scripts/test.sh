@@ -35,6 +35,8 @@ while read -r name mode built number usual text; do
   all_suites+=("$name")
   description[$name]=$text sharing[$name]=$mode artifacts[$name]=$built half[$name]=$number minutes[$name]=$usual
 done < <(grep '^[a-z]' "$home/scripts/suites.txt")
+# With half of the CPU time, MySQL's stock applier falls behind, and a switchover is aborted.
+sharing[gate/system]=alone
 
 case $* in
   --list)
@@ -91,7 +93,7 @@ for name in "${all_suites[@]}"; do
   if $full && [[ -z $part || $part = "${half[$name]}" ]]; then select_jobs "$name"; fi
 done
 tier=suites
-[ "${#selection[@]}" -gt 0 ] || tier=gate selection=(gate/{unit,system,engines})
+[ "${#selection[@]}" -gt 0 ] || tier=gate selection=(gate/{system,unit,engines})
 if [ "$(id -u)" = 0 ] && unshare --net --mount true 2>/dev/null; then
   jobs=${jobs:-2}
 else
@@ -148,7 +150,7 @@ run_job() {
     *) arguments+=("-Dgroups=$job") ;;
   esac
   # Only the host's network namespace has Docker's bridges, and the process events with which agents detect an exit.
-  [ "$limit" = 1 ] || contains "$job" containers quick-start failover gate/system ||
+  [ "$limit" = 1 ] || contains "$job" containers quick-start failover ||
     arguments+=("-Dit.java=$home/integration-tests/system-tests/src/test/netns-jvm/bin/java")
   {
     # Maven continues after a failed test, and the report decides the exit code.
