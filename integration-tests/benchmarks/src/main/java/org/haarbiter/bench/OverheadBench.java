@@ -22,7 +22,7 @@ import org.haarbiter.testkit.DataClient;
 import org.haarbiter.testkit.DatabaseServer;
 import org.haarbiter.testkit.FlushDelay;
 import org.haarbiter.testkit.Host;
-import org.haarbiter.testkit.LoadGenerator;
+import org.haarbiter.testkit.LoadToolRunner;
 import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.SqlServer;
 import org.haarbiter.testkit.cluster.Distribution;
@@ -102,7 +102,7 @@ public final class OverheadBench implements Callable<Integer> {
         System.out.printf(
                 "conditions: %d servers, %d clients, %s, %s ms added to each flush, median of %d x %d s%n",
                 MEMBERS,
-                LoadGenerator.CLIENTS,
+                LoadToolRunner.CLIENTS,
                 WorkDirectories.describeStorage(workDir),
                 FlushDelay.CONFIGURED.millis(),
                 rounds,
@@ -181,7 +181,7 @@ public final class OverheadBench implements Callable<Integer> {
                 cluster.api().awaitRecovered(TestCluster.GROUP, MEMBERS, TIMEOUT);
                 cluster.api().awaitStable();
             }
-            LoadGenerator.Throughput throughput = load(cluster);
+            LoadToolRunner.Throughput throughput = load(cluster);
             double lagSeconds = awaitReplicas(cluster);
             if (engine.isSql() && setup != Setup.ASYNCHRONOUS) {
                 requireSemiSync(cluster.servers().sqlGroup().primary(), engine);
@@ -196,8 +196,8 @@ public final class OverheadBench implements Callable<Integer> {
         }
     }
 
-    private LoadGenerator.Throughput load(TestCluster cluster) throws IOException, DataClient.Failure {
-        LoadGenerator generator = new LoadGenerator(Host.local());
+    private LoadToolRunner.Throughput load(TestCluster cluster) throws IOException, DataClient.Failure {
+        LoadToolRunner generator = new LoadToolRunner(Host.local());
         HostPort primary = cluster.servers().group().primary().address();
         if (!cluster.spec().engine().isSql()) {
             // redis-benchmark takes a count, not a time.

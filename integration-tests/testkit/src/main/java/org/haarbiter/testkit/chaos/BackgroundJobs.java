@@ -13,7 +13,7 @@ import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.os.DaemonThreads;
-import org.haarbiter.testkit.LoadGenerator;
+import org.haarbiter.testkit.LoadToolRunner;
 import org.haarbiter.testkit.cluster.TestCluster;
 
 /** Repeats sysbench and the batch job during an episode. Each run resolves the write name, and ends at its first error. */
@@ -33,7 +33,7 @@ final class BackgroundJobs implements AutoCloseable {
     /** Starts the jobs. Their tables must exist. */
     BackgroundJobs(TestCluster cluster, ClientOptions options) {
         this.cluster = cluster;
-        LoadGenerator load = new LoadGenerator(cluster.topology().clientHost());
+        LoadToolRunner load = new LoadToolRunner(cluster.topology().clientHost());
         if (options.sysbenchRate() > 0) {
             start(
                     "sysbench",

@@ -22,7 +22,7 @@ import java.util.stream.Stream;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.testkit.ChildServer;
 import org.haarbiter.testkit.DatabaseServer;
-import org.haarbiter.testkit.LoadGenerator;
+import org.haarbiter.testkit.LoadToolRunner;
 import org.haarbiter.testkit.MysqlServer;
 import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.SqlServer;
@@ -72,7 +72,7 @@ final class ChaosCluster implements AutoCloseable {
         DatabaseServer primary = cluster.hasArbiter()
                 ? cluster.awaitPrimary(SETUP_TIMEOUT)
                 : cluster.servers().group().primary();
-        new LoadGenerator(cluster.topology().clientHost()).createTables(primary.address());
+        new LoadToolRunner(cluster.topology().clientHost()).createTables(primary.address());
         hasTables = true;
         String expected = tableChecksums(primary);
         for (DatabaseServer server : cluster.servers().group().servers()) {
@@ -85,7 +85,7 @@ final class ChaosCluster implements AutoCloseable {
 
     /** Continues a summary of a server's data; empty without those tables. */
     String tableChecksums(DatabaseServer server) throws IOException {
-        return hasTables ? ", sysbench tables " + LoadGenerator.checksums((SqlServer) server) : "";
+        return hasTables ? ", sysbench tables " + LoadToolRunner.checksums((SqlServer) server) : "";
     }
 
     /** True if all processes of the other hosts run. Throws if one could not be started. */

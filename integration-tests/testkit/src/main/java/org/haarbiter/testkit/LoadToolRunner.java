@@ -19,7 +19,7 @@ import org.haarbiter.common.model.HostPort;
  *
  * @param host the host on which the clients run
  */
-public record LoadGenerator(Host host) {
+public record LoadToolRunner(Host host) {
     /** The connections of {@code sysbench} and {@code redis-benchmark}. */
     public static final int CLIENTS = 32;
 
