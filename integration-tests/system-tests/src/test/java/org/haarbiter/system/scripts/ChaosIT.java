@@ -76,7 +76,7 @@ class ChaosIT {
                         Checkout.root(),
                         "chaos.sh --engine mariadb --control --requests 80 --batch-job --episode cut-members:primary@2+6",
                         0))
-                .contains("0 lost; without the arbiter")
+                .contains(", 0 lost; without the arbiter")
                 .containsPattern("requests: .*Too many connections")
                 .containsPattern("batch job: [1-9]");
     }

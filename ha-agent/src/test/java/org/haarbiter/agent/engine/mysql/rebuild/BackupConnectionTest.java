@@ -270,7 +270,7 @@ class BackupConnectionTest {
                     assertThat(connection.receive(payload).kind()).isEqualTo(BackupConnection.DATA);
                 }
                 Files.writeString(revocationFile, TestCa.serial(stolenFiles) + "\n");
-                assertThatThrownBy(() -> donorResult.get(60, TimeUnit.SECONDS))
+                assertThatThrownBy(() -> donorResult.get(5, TimeUnit.SECONDS))
                         .isInstanceOf(ExecutionException.class)
                         .hasMessageContaining("is revoked in " + revocationFile);
             }
