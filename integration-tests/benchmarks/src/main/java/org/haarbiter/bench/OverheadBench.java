@@ -26,6 +26,7 @@ import org.haarbiter.testkit.LoadToolRunner;
 import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.SqlServer;
 import org.haarbiter.testkit.cluster.Distribution;
+import org.haarbiter.testkit.cluster.EnumNames;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
 import org.haarbiter.testkit.cluster.TestClusterSpec.Engine;
@@ -54,7 +55,7 @@ public final class OverheadBench implements Callable<Integer> {
         ADOPTED;
 
         String label() {
-            return name().toLowerCase(Locale.ROOT).replace('_', '-');
+            return EnumNames.nameOf(this);
         }
     }
 

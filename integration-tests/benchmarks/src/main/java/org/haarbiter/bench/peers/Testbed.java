@@ -13,7 +13,6 @@ import java.util.Objects;
 import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.Host;
 import org.haarbiter.testkit.MysqlServer;
-import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.ServerBinaries;
 import org.haarbiter.testkit.ServerSpec;
 import org.haarbiter.testkit.SqlServer;
@@ -129,13 +128,8 @@ final class Testbed implements AutoCloseable {
                     "replica_net_timeout=1"));
         }
         TestCluster started = startServers(lines);
-        started.servers().group().enableWritesManually();
-
+        started.servers().startReplication(START_TIMEOUT);
         SqlServer primary = started.servers().sqlGroup().primary();
-        String replicas = "SELECT COUNT(*) FROM information_schema.processlist WHERE command LIKE 'Binlog Dump%'";
-        Polling.await("the replicas are connected", START_TIMEOUT)
-                .pollInterval(Duration.ofMillis(100))
-                .until(() -> Integer.parseInt(primary.queryAsRoot(replicas)) == SERVERS - 1);
         if (tuned) {
             primary.executeAsRoot("SET GLOBAL rpl_semi_sync_source_enabled=ON");
         }

@@ -20,7 +20,8 @@ public final class EnumNames {
                 + ")");
     }
 
-    private static String nameOf(Enum<?> constant) {
+    /** The name of a constant on the command line, such as {@code power-loss}. */
+    public static String nameOf(Enum<?> constant) {
         return constant.name().toLowerCase(Locale.ROOT).replace('_', '-');
     }
 }

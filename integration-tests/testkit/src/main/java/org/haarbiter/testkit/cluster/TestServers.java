@@ -2,6 +2,7 @@ package org.haarbiter.testkit.cluster;
 
 import java.io.IOException;
 import java.sql.SQLException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -81,8 +82,13 @@ public final class TestServers {
     /** Starts the main group as {@link TestCluster#openControl} describes. */
     void startControl(boolean semiSync) throws IOException {
         start(MysqlServer::new, number -> controlSettings(number == 1, semiSync));
+        startReplication(TestCluster.START_TIMEOUT);
+    }
+
+    /** Without the arbiter, makes the first server writable, and waits until all others are connected to it. */
+    public void startReplication(Duration timeout) throws IOException {
         group().enableWritesManually();
-        Polling.await("the replicas are connected", TestCluster.START_TIMEOUT)
+        Polling.await("the replicas are connected", timeout)
                 .pollInterval(Polling.backOff())
                 .until(() -> connectedReplicas() == spec.members() - 1);
     }
