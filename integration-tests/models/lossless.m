@@ -14,6 +14,7 @@ const
   REMOVAL: false;
   SYNC_SET: false;              -- replicas leave and join the sync set, in any order
   DATA_LOSS: false;             -- one server, once, loses the write in a crash, and its agent knows that it may have
+  POWER_LOSS: false;            -- any replica, at any time, loses the part of its relay log that is not flushed
   CANCELLATION: false;          -- MariaDB: KILL ends the wait of a commit
 
   -- Rules. The code names each where it keeps it, and checks.txt has a variant without it that must fail.
@@ -42,6 +43,9 @@ const
   LEAVE_KEEPS_HOLDERS: true;    -- ... and W others have reached a barrier since
   KEEP_ATTACHED: true;          -- a selection does not drop a replica that may already send acks to the candidate
   COUNT_ONLY_SYNC: true;        -- an asynchronous replica does not count as sealed
+  REBOOT_IS_INCOMPLETE: true;   -- a replica whose page cache may be lost reports that it may have lost data
+  FLUSH_BEFORE_SEAL: true;      -- the relay log is flushed before a seal is reported
+  DOUBT_NEEDS_PRIMARY: true;    -- replicas that may have lost data decide a failover only together with the old primary
 
   -- Assumption: no server is promoted while a member that is out of sync replicates from it.
   NO_STALE_FOLLOWER: true;
@@ -59,6 +63,7 @@ var
     current: boolean;                        -- it is sealed, drained or writable at the log's epoch
     replaced: boolean;                       -- writable, but another server was promoted later
     has: boolean;                            -- the write is in its binary log or relay log
+    unflushed: boolean;                      -- ... but only in the page cache
     acked: boolean;                          -- its ack counts, even after it has disconnected
     incomplete: boolean;                     -- it may have lost the write
   end;
@@ -210,7 +215,8 @@ ruleset s: Server do
   rule "write" write = Unsent & srv[s].role = Primary ==> write := Waiting; origin := s; srv[s].has := true; end;
 
   rule "replicate" srv[s].role = Replica & srv[srv[s].source].has ==>
-    srv[s].has := true;
+    srv[srv[s].source].unflushed := false;   -- a source sends from its binary log, which is on disk
+    if !srv[s].has then srv[s].has := true; srv[s].unflushed := POWER_LOSS; end;
     if write = Waiting & Acknowledges(s, origin) then srv[s].acked := true; end;
   end;
 
@@ -225,6 +231,11 @@ ruleset s: Server do
       & (exists o: Server do o != s & srv[o].has end) & !(s = log.primary & srv[s].role != Primary) ==>
     Stop(s); lossHappened := true; srv[s].has := false; srv[s].incomplete := true;
     rep[s].kind := Other; rep[s].beforeProbe := false; rep[s].has := false; rep[s].acks := 0; rep[s].waiting := false; rep[s].incomplete := true;
+  end;
+
+  -- The leader may decide on the earlier report. The new process accepts only a barrier from after its start.
+  rule "power loss" srv[s].unflushed ==>
+    Stop(s); srv[s].has := false; srv[s].unflushed := false; srv[s].incomplete := REBOOT_IS_INCOMPLETE; rep[s].beforeProbe := false;
   end;
 
   rule "report" true ==>
@@ -245,6 +256,7 @@ ruleset s: Server do
   rule "goal: seal or drain" !HasExited(s) & !InCommit(s)
       & (log.phase = Sealing | (!IsInSync(s) & (s != log.primary | log.phase = Draining))) ==>
     Stop(s); srv[s].current := true;
+    if FLUSH_BEFORE_SEAL then srv[s].unflushed := false; end;
   end;
 
   rule "goal: follow" !HasExited(s) & !InCommit(s) & log.phase != Sealing & IsInSync(s) ==>
@@ -276,7 +288,7 @@ ruleset s: Server do
         & (w = log.acks | (w > log.acks & w <= DesiredAcks()) | !LOWER_IN_LOG_FIRST) ==>
       for o: Server do srv[o].replaced := o != s & srv[o].role = Primary; end;
       srv[s].role := Primary; srv[s].acks := w; srv[s].current := true; srv[s].incomplete := false; srv[s].sendsAcks := false;
-      undefine srv[s].source;
+      srv[s].unflushed := false; undefine srv[s].source;
       if RAISE_AFTER_PROBE & rep[s].acks > w then rep[s].acks := w; end;
     end;
   end;
@@ -296,6 +308,14 @@ ruleset s: Server do
     rule "log: select old primary" log.phase = Sealing & s = log.primary & rep[s].kind = Sealed & IsProved(s)
         & (!rep[s].incomplete | ProofHolds() | !RESTARTED_NEEDS_PROOF) ==>
       Select(s, !rep[s].incomplete, IsSync(wanted));
+    end;
+
+    -- LosslessProof.mostAdvancedOfAll. The replicas that it also waits for only guard against a restored primary.
+    rule "log: select after power loss" POWER_LOSS & log.phase = Sealing & IsSealed(s) & IsProved(s)
+        & (DOUBT_NEEDS_PRIMARY
+            ? rep[log.primary].kind = Sealed & (rep[log.primary].has -> rep[s].has)
+            : log.acks > 0 & forall o: Server do log.counts[o] -> IsSealed(o) end) ==>
+      Select(s, false, IsSync(wanted));
     end;
 
     rule "log: select after catch-up" log.catchUp != NoCatchUp & IsSealed(s) & IsMostAdvanced(s)
@@ -376,6 +396,10 @@ end;
 -- The latest primary has every acknowledged write.
 invariant "NoAckedWriteLost"
   forall s: Server do (write = Acknowledged & srv[s].role = Primary & !srv[s].replaced) -> srv[s].has end;
+
+-- A selection makes a sealed position the minimum. If a power loss could remove it, no member might be left that can be promoted.
+invariant "SealedPositionSurvives"
+  POWER_LOSS -> forall s: Server do (IsSealed(s) & rep[s].has) -> srv[s].has end;
 
 -- A replica of the latest primary has nothing that this lacks.
 invariant "ReplicasDoNotDiverge"
