@@ -139,7 +139,7 @@ public final class MariadbRelayLogRecovery {
                 ScanResult scan = read(commands, status, applied, deadline);
                 if (scan.untouched && scan.contiguous) {
                     if (!applierRunning && !scan.unapplied.isEmpty()) {
-                        startApplier(commands, scan.unapplied, scan.file, scan.position, deadline);
+                        startApplier(commands, status, scan.unapplied, scan.file, scan.position, deadline);
                     }
                     received = scan.unapplied;
                     complete = true;
@@ -150,6 +150,9 @@ public final class MariadbRelayLogRecovery {
                 }
                 // For example, a log that ends in the middle of an event.
                 LOG.warn("{}: cannot read the relay logs ({})", OPERATION, e.getMessage());
+            } catch (IllegalArgumentException e) {
+                // The server lists events without verifying their checksums.
+                LOG.warn("{}: the relay logs are damaged ({})", OPERATION, e.getMessage());
             }
         }
         instance = serverInstance;
@@ -166,6 +169,7 @@ public final class MariadbRelayLogRecovery {
         MariadbGtidSet gtidSet = parse(status.text(0, "Gtid_IO_Pos"));
         startApplier(
                 commands,
+                status,
                 gtidSet,
                 status.text(0, "Relay_Log_File"),
                 status.number(0, "Relay_Log_Pos", FIRST_EVENT_OFFSET),
@@ -175,13 +179,16 @@ public final class MariadbRelayLogRecovery {
     }
 
     private static void startApplier(
-            CommandRunner commands, MariadbGtidSet gtids, String file, long position, long deadline)
+            CommandRunner commands, QueryResult status, MariadbGtidSet gtids, String file, long position, long deadline)
             throws EngineException {
         LOG.info("{}: {}", OPERATION, gtids);
+        // A channel with GTIDs does not store the name of its source's log. Without one, the parallel applier
+        // crashes the server in compare_log_name (seen on 10.11.19). No receiver starts before GTIDs are on again.
+        String sourceLog = status.text(0, "Master_Log_File").isEmpty() ? ", MASTER_LOG_FILE='unknown.000000'" : "";
         commands.run(
                 OPERATION,
                 "CHANGE MASTER TO MASTER_USE_GTID=no, RELAY_LOG_FILE=" + SqlLiterals.quote(file) + ", RELAY_LOG_POS="
-                        + position + ";START SLAVE SQL_THREAD",
+                        + position + sourceLog + ";START SLAVE SQL_THREAD",
                 deadline);
     }
 
