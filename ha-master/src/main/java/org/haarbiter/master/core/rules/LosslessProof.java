@@ -2,6 +2,8 @@ package org.haarbiter.master.core.rules;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
+import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.master.core.observed.GroupSnapshot;
@@ -19,6 +21,7 @@ import org.jspecify.annotations.Nullable;
  * <p><b>The invariant:</b> every acknowledged write is on W of the R replicas of the sync set, or within the logged minimum position, where W is
  * the logged number of required acks. So among any R - W + 1 of them that are sealed, the most advanced one has every acknowledged write if it has
  * the minimum position, and the old primary can no longer collect its acks. Every entry that changes R, W or the primary must keep it.
+ * A replica holds the write in its page cache, so it counts only while its agent reports that its data is complete.
  * {@code integration-tests/models/lossless.m} is a model of that.
  */
 final class LosslessProof {
@@ -202,7 +205,7 @@ final class LosslessProof {
     /**
      * Once every member is back and sealed, the members that have all their transactions and all known acknowledged
      * writes, whether eligible or not. Without a lossless proof, an operator could not choose better. A member with a
-     * pending rebuild is ignored, because ordering the rebuild discarded its data.
+     * pending rebuild is ignored, because ordering the rebuild discarded its data. So is an absent member, if {@link #primaryAndQuorumAreBack}.
      */
     static List<ReceivedReport> mostAdvancedOfAll(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
@@ -211,10 +214,13 @@ final class LosslessProof {
         }
         List<ReceivedReport> all = new ArrayList<>();
         for (Member member : group.members().values()) {
-            if (member.addition() != null || isDiscarded(snapshot, member)) {
+            if (!hasOwnData(snapshot, member)) {
                 continue;
             }
             ReceivedReport lastReport = snapshot.sealedReport(member.name());
+            if (lastReport == null && primaryAndQuorumAreBack(snapshot)) {
+                continue;
+            }
             if (lastReport == null || lastReport.report().data().empty()) {
                 return List.of();
             }
@@ -233,6 +239,50 @@ final class LosslessProof {
                         .filter(lastReport -> coversLostWrites(group, lastReport.received(), all)
                                 && lastReport.received().covers(group.parsedMinPosition()))
                         .toList();
+    }
+
+    /** True if {@link #mostAdvancedOfAll} leaves no member out. */
+    static boolean allAreBack(GroupSnapshot snapshot) {
+        return snapshot.adopted().members().values().stream()
+                .allMatch(member -> !hasOwnData(snapshot, member) || snapshot.sealedReport(member.name()) != null);
+    }
+
+    private static boolean hasOwnData(GroupSnapshot snapshot, Member member) {
+        return member.addition() == null && !isDiscarded(snapshot, member);
+    }
+
+    /**
+     * True if the primary's disk can stand in for the relay logs that a power loss has cut short. It has every acknowledged write unless it
+     * was restored, and R - W + 1 replicas still reveal a restore from before their last flush. Model rule: {@code DOUBT_NEEDS_PRIMARY}.
+     */
+    private static boolean primaryAndQuorumAreBack(GroupSnapshot snapshot) {
+        Group group = snapshot.adopted();
+        ReceivedReport primary = snapshot.sealedReport(group.primary());
+        if (primary == null
+                || !group.commitsWait()
+                || snapshot.nowNanos() - primary.since().stateNanos() < RestoreCheck.RESTART_WINDOW_NANOS
+                || !hasOwnData(snapshot, group.primaryMember())
+                || primary.hasReusedGtids(group)
+                || mayHaveLostCommits(group, primary)) {
+            return false;
+        }
+        List<ReceivedReport> sealed = group.syncSet().stream()
+                .filter(replica -> hasOwnData(snapshot, replica))
+                .map(replica -> snapshot.sealedReport(replica.name()))
+                .filter(Objects::nonNull)
+                .toList();
+        return sealed.stream()
+                        .filter(replica -> !replica.data().lostAppliedTransactions()
+                                && !RestoreCheck.mayBeRestored(snapshot, replica, sealed))
+                        .count()
+                >= group.requiredSeals();
+    }
+
+    /** MariaDB's crash recovery removes waiting commits, so a position that has gone back is no evidence there. */
+    private static boolean mayHaveLostCommits(Group group, ReceivedReport primary) {
+        return (primary.data().lostAppliedTransactions() && !group.protocol().positionHasWaitingCommits())
+                || primary.report().problems().stream()
+                        .anyMatch(problem -> problem.code() == ProblemCode.UNSAFE_SERVER_SETTING);
     }
 
     /** An automatic rebuild is not an operator's decision to give the data up, so it counts only once the data is incomplete. */

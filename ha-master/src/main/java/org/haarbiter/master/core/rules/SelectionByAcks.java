@@ -91,18 +91,21 @@ final class SelectionByAcks {
                 : null;
     }
 
-    /** The most advanced member, once all are back. */
+    /** The most advanced member, once all are back, or the old primary and enough replicas. */
     static @Nullable Verdict mostAdvancedOfAll(Selection selection) {
         List<ReceivedReport> newest = selection.eligible(LosslessProof.mostAdvancedOfAll(selection.snapshot()));
         if (newest.isEmpty()) {
             return null;
         }
         String outside = selection.group().primaryTerm().unmanagedAcks();
-        String explanation = "all servers of the group are back, and it has every write that survived on any of them"
+        boolean all = LosslessProof.allAreBack(selection.snapshot());
+        String explanation = (all ? "all servers of the group" : "the old primary and enough replicas")
+                + " are back, and it has every write that survived on any of them"
                 + (outside.isEmpty() ? "" : "; other writes can exist only on " + outside);
         return selection.select(
                 CandidateRanking.best(selection.snapshot(), newest),
-                ProofBuilder.unbounded(selection.snapshot(), Proof.Basis.ALL_MEMBERS, explanation));
+                ProofBuilder.unbounded(
+                        selection.snapshot(), all ? Proof.Basis.ALL_MEMBERS : Proof.Basis.LEAST_LOSS, explanation));
     }
 
     /** Why no step has selected a candidate. */
