@@ -18,6 +18,7 @@ import org.haarbiter.agent.daemon.DaemonStateSamples;
 import org.haarbiter.agent.engine.mysql.checks.SqlStateSamples;
 import org.haarbiter.agent.engine.mysql.prepare.AdoptionStateSamples;
 import org.haarbiter.agent.engine.mysql.rebuild.RebuildStateSamples;
+import org.haarbiter.agent.engine.mysql.relaylog.RelayLogStateSamples;
 import org.haarbiter.agent.engine.mysql.truncation.TruncationStateSamples;
 import org.haarbiter.agent.engine.redis.RedisStateSamples;
 import org.haarbiter.agent.join.JoinStateSamples;
@@ -40,6 +41,7 @@ class AgentStateFormatTest {
                     JoinStateSamples.all(),
                     RedisStateSamples.all(),
                     SqlStateSamples.all(),
+                    RelayLogStateSamples.all(),
                     AdoptionStateSamples.all(),
                     RebuildStateSamples.all(),
                     TruncationStateSamples.all())
