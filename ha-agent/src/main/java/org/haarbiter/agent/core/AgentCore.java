@@ -92,8 +92,7 @@ public final class AgentCore {
      *     member was never adopted
      * @param leaseEndNanos the expiry of the lease that the previous agent held when it stopped gracefully;
      *     {@link Long#MIN_VALUE} if unknown
-     * @param completeInstance the server process that a previous agent knew to have all data it ever acknowledged;
-     *     empty for none, {@link #LOST} if the server has lost data
+     * @param completenessMarker the previous agent's {@link #completenessMarker}; empty for none
      */
     public AgentCore(
             MemberIdentity identity,
@@ -102,7 +101,7 @@ public final class AgentCore {
             long session,
             EpochStamp storedStamp,
             long leaseEndNanos,
-            String completeInstance,
+            String completenessMarker,
             long nowNanos) {
         long knownEpoch = storedStamp.epoch();
         this.stamp = storedStamp;
@@ -123,7 +122,7 @@ public final class AgentCore {
         this.lease = new WriteLease(timeouts);
         this.fencing = new FencingPolicy(timeouts, capabilities, lease, knownEpoch, leaseEndNanos, nowNanos);
         this.requester = new PeerLeaseRequester(identity, session, heartbeats, lease);
-        this.completeness = new DataCompleteness(capabilities, knownEpoch, completeInstance);
+        this.completeness = new DataCompleteness(capabilities, knownEpoch, completenessMarker);
         // The agent of an Elasticsearch cluster cannot close the HTTP connections to its nodes.
         ClientEviction eviction = new ClientEviction(
                 capabilities.protocol().streamed() ? 0 : timeouts.clientEvictionMillis(), knownEpoch > 0);

@@ -15,15 +15,22 @@ import org.jspecify.annotations.Nullable;
 final class DataCompleteness {
     private final EngineCapabilities capabilities;
     private final String completeInstance;
+    /** The last known {@link Observation#relayLogGeneration}. A new agent knows the one with which the data was last complete. */
+    private String relayLogGeneration;
+
     private boolean neverAdopted;
     private boolean complete;
 
     /**
-     * True if a restart lost received data and the server has replicated since. That reset its relay logs, so intact
-     * relay logs at the next restart do not rule out the earlier loss. Cleared once the server has caught up.
+     * True if the server may have lost received data, so that a readable relay log does not show that it is complete.
+     * Cleared once the server has caught up.
      */
-    private boolean lostAtEarlierRestart;
-
+    private boolean mustCatchUp;
+    /**
+     * True if this process was told to replicate while its data was incomplete. The engine first recovers the relay log,
+     * which may still complete the data. It then resets that log, so the next process cannot reveal a loss.
+     */
+    private boolean followedIncomplete;
     /** True if the server reported that its restart lost no received data, and it has only been a replica since. */
     private boolean relayLogIntact;
 
@@ -70,15 +77,17 @@ final class DataCompleteness {
      * Creates the tracker of a new agent.
      *
      * @param knownEpoch the latest epoch accepted by a previous agent; 0 for none
-     * @param completeInstance the server process whose data was complete, as in {@link AgentCore}
+     * @param marker the previous agent's {@link #marker}; empty for none
      */
-    DataCompleteness(EngineCapabilities capabilities, long knownEpoch, String completeInstance) {
+    DataCompleteness(EngineCapabilities capabilities, long knownEpoch, String marker) {
         this.capabilities = capabilities;
-        this.completeInstance = completeInstance;
+        String[] words = marker.split(" ", 2);
+        this.completeInstance = words[0];
+        this.relayLogGeneration = words.length > 1 ? words[1] : "";
         this.neverAdopted = knownEpoch == 0;
-        this.lostAtEarlierRestart = completeInstance.equals(AgentCore.LOST);
+        this.mustCatchUp = completeInstance.equals(AgentCore.LOST);
         // It is not yet known whether the server has restarted since the previous agent's last probe.
-        this.complete = (capabilities.historySurvivesRestart() && !lostAtEarlierRestart) || knownEpoch == 0;
+        this.complete = (capabilities.historySurvivesRestart() && !mustCatchUp) || knownEpoch == 0;
     }
 
     /** True if the server has all data it ever acknowledged. */
@@ -101,9 +110,11 @@ final class DataCompleteness {
 
     /** The marker to persist for this member's next agent; empty to leave the stored marker unchanged. */
     String marker(@Nullable Observation server) {
-        return lostAtEarlierRestart || !missingPosition.isEmpty()
+        return mustCatchUp || followedIncomplete || !missingPosition.isEmpty()
                 ? AgentCore.LOST
-                : complete && startConfirmed() && !awaitingFirstResponse && server != null ? server.instance() : "";
+                : complete && startConfirmed() && !awaitingFirstResponse && server != null
+                        ? (server.instance() + " " + relayLogGeneration).strip()
+                        : "";
     }
 
     /**
@@ -117,6 +128,9 @@ final class DataCompleteness {
                 || before.writable()
                 || current.writable()) {
             return false;
+        }
+        if (!awaitingFirstResponse && hasNewRelayLog(current)) {
+            return true;
         }
         // The server may have acknowledged more than the last probe saw. Its relay log would restore that too, but
         // fetching up to that probe's position again does not.
@@ -146,7 +160,7 @@ final class DataCompleteness {
         catchUpTarget = "";
         complete &= capabilities.historySurvivesRestart();
         awaitingFirstResponse = true;
-        lostAtEarlierRestart |= !missingPosition.isEmpty();
+        mustCatchUp |= followedIncomplete || !missingPosition.isEmpty();
         missingPosition = "";
         relayLogIntact = false;
         mayHaveWritten = false;
@@ -173,7 +187,7 @@ final class DataCompleteness {
     /** Records that replication is being started, which resets the relay logs. */
     void onFollow() {
         recoverable &= missingIsFinal;
-        lostAtEarlierRestart |= !complete && !capabilities.historySurvivesRestart();
+        followedIncomplete |= !complete && !capabilities.historySurvivesRestart();
     }
 
     /**
@@ -182,14 +196,7 @@ final class DataCompleteness {
      * @param goalIsCurrent false if the goal predates a restart or a loss, before which the server may have acknowledged more
      */
     void onObservation(@Nullable Observation before, Observation current, @Nullable Goal goal, boolean goalIsCurrent) {
-        if (awaitingFirstResponse && current.fullResponse()) {
-            awaitingFirstResponse = false;
-            // A former primary has its writes in its own log, which survives a restart.
-            complete &= !current.dropsUnappliedOnRestart()
-                    || current.source() == null
-                    || current.instance().equals(completeInstance)
-                    || (neverAdopted && current.receiving());
-        }
+        awaitingFirstResponse &= !current.fullResponse();
         if (!sourceChecked && current.fullResponse()) {
             sourceChecked = true;
             // In a group that was never adopted, it is unknown what a replica with a stopped receiver has discarded. An
@@ -203,6 +210,9 @@ final class DataCompleteness {
             // A replica that was already replicating when this agent started keeps serving reads.
             caughtUp = before == null && current.receiving() && !current.data().empty();
         }
+        if (hasNewRelayLog(current)) {
+            onNewRelayLog(current);
+        }
         if (goal != null) {
             String barrier =
                     goalIsCurrent && goal.target() instanceof RoleGoal.Replica replica ? replica.barrier() : null;
@@ -215,8 +225,29 @@ final class DataCompleteness {
             complete |=
                     atBarrier && (current.applying() || current.stoppedThreads().hasApplier());
         }
-        lostAtEarlierRestart &= !complete;
+        mustCatchUp &= !complete;
+        followedIncomplete &= !complete;
         missingPosition = complete ? "" : missingPosition;
+    }
+
+    private boolean hasNewRelayLog(Observation current) {
+        return current.fullResponse() && !current.relayLogGeneration().equals(relayLogGeneration);
+    }
+
+    /** A replica acknowledges from its page cache, as in Kafka's KIP-966. Model rule: {@code REBOOT_IS_INCOMPLETE}. */
+    private void onNewRelayLog(Observation current) {
+        // A primary has its writes in its own log, which is on disk before any commit succeeds.
+        boolean primary = current.source() == null || current.writable();
+        boolean firstSight = neverAdopted
+                && (!goalSeen || startConfirmed)
+                && relayLogGeneration.isEmpty()
+                && (current.receiving() || current.received().isEmpty());
+        relayLogGeneration = current.relayLogGeneration();
+        if (!primary && !firstSight) {
+            complete = false;
+            mustCatchUp = true;
+            recoverable = false;
+        }
     }
 
     private void confirmStart(Observation current, Goal goal) {
@@ -228,8 +259,9 @@ final class DataCompleteness {
         } else if (neverAdopted && !goalSeen && !startConfirmed) {
             // The masters know this member, so its state directory was lost, including any record of data lost in a
             // restart.
-            complete &= capabilities.historySurvivesRestart()
-                    && (!current.dropsUnappliedOnRestart() || current.source() == null);
+            boolean mayHaveRelayLog = current.source() != null && !relayLogGeneration.isEmpty();
+            complete &= capabilities.historySurvivesRestart() && !mayHaveRelayLog;
+            mustCatchUp |= mayHaveRelayLog;
         }
         goalSeen = true;
     }
@@ -256,7 +288,7 @@ final class DataCompleteness {
             return;
         }
         mayHaveWritten |= goal.role() != TargetRole.REPLICA && goal.role() != TargetRole.SEALED;
-        boolean intact = current.data().lostMillis() == 0 && !mayHaveWritten && !lostAtEarlierRestart;
+        boolean intact = current.data().lostMillis() == 0 && !mayHaveWritten && !mustCatchUp;
         if (intact != relayLogIntact) {
             complete = intact;
             relayLogIntact = intact;

@@ -31,8 +31,9 @@ import org.jspecify.annotations.Nullable;
  * @param checks the results of the engine's checks; the agent adds the connectivity failures
  * @param fullResponse true if the server itself reported its positions in this probe. Otherwise the other fields hold
  *     the last known values of the same instance
- * @param dropsUnappliedOnRestart true if the server is configured to discard received but unapplied changes at each
- *     start, although its engine could keep them
+ * @param relayLogGeneration a word that changes whenever the server may have lost received but unapplied changes
+ *     without its position showing it, as in a power loss. It outlasts the server's process and the agent. Empty for a
+ *     server without a relay log; meaningful only in a full response
  * @param ageNanos how long before this probe the request was sent, possibly by an earlier probe. {@link #NO_RESPONSE}
  *     if there was no response, in which case only the state is new
  * @param stoppedThreads the replication threads that are stopped without an error; none if the server has no source
@@ -48,7 +49,7 @@ public record Observation(
         @Nullable ClusterNode node,
         CheckResults checks,
         boolean fullResponse,
-        boolean dropsUnappliedOnRestart,
+        String relayLogGeneration,
         long ageNanos,
         ReplicationThreads stoppedThreads)
         implements ServerFacts {
@@ -84,7 +85,7 @@ public record Observation(
                 null,
                 CheckResults.NONE,
                 server.state() == ServerState.RUNNING,
-                false,
+                "",
                 0,
                 ReplicationThreads.NONE);
     }
@@ -186,7 +187,7 @@ public record Observation(
                 node,
                 checks,
                 full,
-                dropsUnappliedOnRestart,
+                relayLogGeneration,
                 newAgeNanos,
                 stoppedThreads);
     }
@@ -204,7 +205,7 @@ public record Observation(
                 node,
                 checks,
                 fullResponse,
-                dropsUnappliedOnRestart,
+                relayLogGeneration,
                 ageNanos,
                 stoppedThreads);
     }
@@ -231,7 +232,7 @@ public record Observation(
                 node,
                 newChecks,
                 fullResponse,
-                dropsUnappliedOnRestart,
+                relayLogGeneration,
                 ageNanos,
                 stoppedThreads);
     }
@@ -256,7 +257,7 @@ public record Observation(
                 node,
                 checks,
                 fullResponse,
-                dropsUnappliedOnRestart,
+                relayLogGeneration,
                 ageNanos,
                 stoppedThreads);
     }

@@ -247,6 +247,7 @@ final class AgentScenario {
                 case "eviction" -> eviction = line.millis(parts[1], "the client eviction period");
                 case "inherited-lease" -> leaseEnd = nowNanos + line.millis(parts[1], "a lease") * 1_000_000L;
                 case "inherited-grace" -> fenceGraceNanos = line.millis(parts[1], "a grace period") * 1_000_000L;
+                case "complete-relay-log" -> completeInstance += " " + parts[1];
                 case "complete-instance" ->
                     completeInstance = parts[1].equals(AgentCore.LOST)
                             ? AgentCore.LOST

@@ -22,7 +22,7 @@ final class ScenarioServer {
     private static final String SETTINGS =
             "state, detail, responds, full-response, connected, instance, accepts-reads, writable, source,"
                     + " receiving, applying, stopped, received, applied, rebuilding, sync-replicas, sends-acks, elected-term, lag,"
-                    + " max-loss, drops-unapplied, required-acks, commit-wait, started-ago, response-age, supported";
+                    + " max-loss, relay-log, required-acks, commit-wait, started-ago, response-age, supported";
 
     private ServerState state = ServerState.RUNNING;
     private String detail = "";
@@ -34,7 +34,7 @@ final class ScenarioServer {
     private @Nullable HostPort source;
     private boolean receiving;
     private int lostMillis = -1;
-    private boolean dropsUnappliedOnRestart;
+    private String relayLogGeneration = "";
     private boolean applying = true;
     private ReplicationThreads stopped = ReplicationThreads.NONE;
     private String received = "0-1-100";
@@ -94,7 +94,7 @@ final class ScenarioServer {
             case "lag" -> lagMillis = value.equals("unknown") ? -1 : line.number(value, "a time in ms, or unknown");
             case "max-loss" ->
                 lostMillis = value.equals("unknown") ? -1 : line.number(value, "a time in ms, or unknown");
-            case "drops-unapplied" -> dropsUnappliedOnRestart = line.yesOrNo(value, setting);
+            case "relay-log" -> relayLogGeneration = value;
             case "required-acks" ->
                 requiredAcks = value.equals("unknown") ? -1 : line.number(value, "a count, or unknown");
             case "commit-wait" -> waitingMillis = line.millis(value, "a commit wait");
@@ -145,7 +145,7 @@ final class ScenarioServer {
                 node,
                 CheckResults.NONE.withRejectsReads(rejectsReads),
                 fullResponse && (state == ServerState.RUNNING || state == ServerState.REJECTING),
-                dropsUnappliedOnRestart,
+                relayLogGeneration,
                 0,
                 stopped);
     }

@@ -1,11 +1,10 @@
 package org.haarbiter.sim;
 
 import java.util.List;
-import org.haarbiter.master.core.state.Group;
 
 /**
  * Cuts the power of a host, of several, or of a whole group. Nothing reports the exit, no connection is closed, and no stop hook runs.
- * Without the shipped settings, a replica also loses the end of its relay log, which it has acknowledged.
+ * Without {@code sync_relay_log=1}, a replica also loses the end of its relay log, which it has acknowledged.
  */
 final class PowerLossFaults {
     private final World world;
@@ -33,12 +32,9 @@ final class PowerLossFaults {
     }
 
     private void cutPower(SimGroup group, List<SimServer> hosts) {
-        Group committed = world.committed(group);
-        if (committed == null) {
+        if (world.committed(group) == null) {
             return;
         }
-        SimServer primary = group.server(committed.primary());
-        boolean syncsRelayLog = world.config.unattended() || !group.kind.gtidBased() || random.percent(50);
         for (SimServer server : hosts) {
             world.count("fault-power-loss");
             SimAgent agent = group.agent(server.name);
@@ -47,17 +43,10 @@ final class PowerLossFaults {
                 agent.stop("its host has lost power");
             }
             server.crash("its host has lost power");
-            List<Long> lost = server.loseUnsyncedWrites(syncsRelayLog ? 0 : 1 + random.nextInt(20));
+            List<Long> lost = server.loseUnsyncedWrites(1 + random.nextInt(20));
             if (!lost.isEmpty()) {
                 world.count("unsynced-writes-lost");
                 world.eventQueue.log(server.name + " has lost " + lost.size() + " unsynced writes");
-                world.invariants.onRestored(
-                        server,
-                        lost,
-                        lost.stream()
-                                .filter(t -> !RestoreFaults.reportedToAllMasters(primary, server, t))
-                                .toList(),
-                        false);
             }
             schedule(300, 3_000, () -> {
                 for (String other : world.sites.keySet()) {

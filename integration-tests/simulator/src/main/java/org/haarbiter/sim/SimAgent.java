@@ -210,6 +210,7 @@ final class SimAgent extends SimAgentProcess {
         storedStamp = EpochStamp.NONE;
         leaseExpiry = Long.MIN_VALUE;
         completeInstance = "";
+        server.relayLogGeneration++;
         replicationMarker = "";
     }
 

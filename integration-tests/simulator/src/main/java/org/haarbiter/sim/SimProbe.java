@@ -263,7 +263,7 @@ final class SimProbe implements ServerProbe<WatchedProcess> {
                 null,
                 first.checks(),
                 complete,
-                first.dropsUnappliedOnRestart(),
+                first.relayLogGeneration(),
                 0,
                 second.stoppedThreads());
     }

@@ -86,7 +86,7 @@ final class SimSearchAgent extends SimPollingAgent {
                 new ClusterNode(member, 1, instance, new TreeMap<>(Map.of(member, cluster.address)), List.of()),
                 CheckResults.NONE,
                 true,
-                false,
+                "",
                 0,
                 ReplicationThreads.NONE);
     }

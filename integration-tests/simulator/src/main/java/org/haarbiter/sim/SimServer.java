@@ -46,6 +46,9 @@ import org.jspecify.annotations.Nullable;
  */
 final class SimServer extends SimProcess {
     private static final int SOURCE_TIMEOUT_MILLIS = 1_000;
+    /** The report of a MariaDB server whose crash recovery may remove acknowledged writes. */
+    private static final Problem LOSES_COMMITS =
+            Problem.warning(ProblemCode.UNSAFE_SERVER_SETTING, "innodb_flush_log_at_trx_commit is 1 (must be 3).", "");
 
     /** A transaction is a long: its origin, then how often its GTID was issued before, then its sequence number. */
     private static final int ORIGIN_SHIFT = 56;
@@ -225,6 +228,13 @@ final class SimServer extends SimProcess {
     /** For MySQL: true if {@code relay_log_recovery} is on, as on many servers. */
     boolean relayLogRecovery;
 
+    /** True with {@code sync_relay_log=1}. */
+    private final boolean syncsRelayLog;
+    /** The transactions that were in the relay log at the last seal. No guarantee relies on the flushes in the background. */
+    private Set<Long> flushed = Set.of();
+    /** See {@link Observation#relayLogGeneration}. */
+    int relayLogGeneration;
+
     /** True in offline mode, which disconnects clients and replicas. MariaDB enters it only if a fence finds waiting commits. */
     private boolean offline;
 
@@ -280,6 +290,7 @@ final class SimServer extends SimProcess {
         this.relayLogRecovery = group.kind == ReplicationProtocol.MYSQL
                 && !group.world.config.unattended()
                 && random.split("relay_log_recovery").percent(20);
+        this.syncsRelayLog = random.split("sync_relay_log").percent(20);
         this.address = new HostPort(name, 3306);
         // The masters match this ID with the origins in a position, to tell errant transactions from acknowledged ones.
         this.serverId = group.kind == ReplicationProtocol.MARIADB ? Integer.toString(number) : group.uuids[number];
@@ -424,6 +435,7 @@ final class SimServer extends SimProcess {
             return;
         }
         if (isMysql()) {
+            relayLogGeneration += relayLogRecovery ? 1 : 0;
             if (relayLogRecovery && source != null && !relayLog.isEmpty()) {
                 relayLog.forEach(t -> {
                     stored[origin(t)].clear(sequence(t));
@@ -507,7 +519,11 @@ final class SimServer extends SimProcess {
     /** Removes the newest transactions of a stopped server's relay log, as a power loss does without {@code sync_relay_log=1}. */
     List<Long> loseUnsyncedWrites(int count) {
         List<Long> lost = new ArrayList<>();
-        while (lost.size() < count && !relayLog.isEmpty()) {
+        if (syncsRelayLog) {
+            return lost;
+        }
+        relayLogGeneration++;
+        while (lost.size() < count && !relayLog.isEmpty() && !flushed.contains(relayLog.getLast())) {
             long transaction = relayLog.removeLast();
             stored[origin(transaction)].clear(sequence(transaction));
             visible[origin(transaction)].clear(sequence(transaction));
@@ -579,7 +595,7 @@ final class SimServer extends SimProcess {
                 null,
                 CheckResults.NONE,
                 true,
-                false,
+                generationText(),
                 0,
                 ReplicationThreads.NONE);
     }
@@ -1284,6 +1300,7 @@ final class SimServer extends SimProcess {
 
     void seal(Callback callback) {
         offline &= isMysql();
+        flushed = Set.copyOf(relayLog);
         keepStopped(ReplicationThreads.NONE);
         receiverEnabled = false;
         disconnectReceiver();
@@ -1470,6 +1487,10 @@ final class SimServer extends SimProcess {
         return isMysql() ? mysqlGtids(applied) : mariadbGtids();
     }
 
+    private String generationText() {
+        return isRedis() ? "" : Integer.toString(relayLogGeneration);
+    }
+
     private String offset() {
         if (log.isEmpty()) {
             return "";
@@ -1570,7 +1591,9 @@ final class SimServer extends SimProcess {
                         cancelledUpTo,
                         replicaConnections()),
                 semiSync,
-                List.of(),
+                group.kind == ReplicationProtocol.MARIADB && !group.world.config.unattended()
+                        ? List.of(LOSES_COMMITS)
+                        : List.of(),
                 new ObservedData(
                         rebuilding ? DataValidity.REBUILD_INTERRUPTED : DataValidity.VALID,
                         isRedis() && log.isEmpty(),
@@ -1592,7 +1615,7 @@ final class SimServer extends SimProcess {
                         false,
                         false),
                 true,
-                relayLogRecovery,
+                generationText(),
                 0,
                 stoppedThreads());
         lastRunning = observation;

@@ -699,7 +699,7 @@ final class MutantCatalog {
             mutant(
                     "a restarted agent assumes that its server's history is complete",
                     agent("DataCompleteness"),
-                    "this.complete = (capabilities.historySurvivesRestart() && !lostAtEarlierRestart) || knownEpoch == 0;",
+                    "this.complete = (capabilities.historySurvivesRestart() && !mustCatchUp) || knownEpoch == 0;",
                     "this.complete = true;",
                     12_000),
             mutant(
@@ -707,8 +707,15 @@ final class MutantCatalog {
                     "a MySQL replica that drops its relay log at each start reports a complete history",
                     LOST_WRITE,
                     agent("DataCompleteness"),
-                    "complete &= !current.dropsUnappliedOnRestart()\n",
-                    "complete &= current.fullResponse()\n"),
+                    "if (!primary && !firstSight) {",
+                    "if (!primary && !firstSight && !complete) {"),
+            mutant(
+                    ExtraFaults.POWER_LOSS,
+                    "a new agent trusts the relay log of a replica that has lost power",
+                    LOST_WRITE,
+                    agent("DataCompleteness"),
+                    "if (!primary && !firstSight) {",
+                    "if (!primary && !firstSight && goalSeen) {"),
             mutant(
                     "a restarted primary becomes writable under the previous process's epoch",
                     master("rules/GoalPlanner"),

@@ -507,7 +507,7 @@ final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodePro
                         term > 0 ? housekeeper.indexStats() : List.of()),
                 CheckResults.NONE,
                 true,
-                false,
+                "",
                 0,
                 ReplicationThreads.NONE);
     }

@@ -38,6 +38,7 @@ import org.haarbiter.agent.engine.mysql.rebuild.ErrantTransactionExporter;
 import org.haarbiter.agent.engine.mysql.rebuild.ExternalTools;
 import org.haarbiter.agent.engine.mysql.rebuild.MariadbBackupRestore;
 import org.haarbiter.agent.engine.mysql.rebuild.MariadbErrantTransactions;
+import org.haarbiter.agent.engine.mysql.relaylog.RelayLogSettings;
 import org.haarbiter.agent.engine.mysql.replication.ApplierErrorTracker;
 import org.haarbiter.agent.engine.mysql.replication.ApplierStallDetector;
 import org.haarbiter.agent.engine.mysql.replication.MariadbChannels;
@@ -246,7 +247,7 @@ public final class MariadbEngine extends SqlEngine {
                 + " SOURCE_ENABLED, @@global.rpl_semi_sync_master_timeout AS SOURCE_TIMEOUT,"
                 + " @@global.rpl_semi_sync_master_wait_no_slave AS SOURCE_WAITS,"
                 + " @@global.rpl_semi_sync_master_wait_point AS SOURCE_POINT,"
-                + " @@global.rpl_semi_sync_slave_enabled AS REPLICA_ENABLED"
+                + " @@global.rpl_semi_sync_slave_enabled AS REPLICA_ENABLED, " + RelayLogSettings.COLUMNS
                 + (waitCounterSuspect ? WAITING_SESSIONS_COLUMN : "") + ";"
                 + "SHOW GLOBAL STATUS WHERE Variable_name IN ('Rpl_semi_sync_master_status',"
                 + "'Rpl_semi_sync_master_clients','Rpl_semi_sync_master_wait_sessions','Rpl_semi_sync_master_yes_tx',"

@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Set;
 import java.util.function.BooleanSupplier;
 import java.util.regex.Pattern;
 import org.haarbiter.agent.engine.EngineException;
@@ -32,6 +33,7 @@ import org.haarbiter.agent.engine.mysql.rebuild.ErrantTransactionExporter;
 import org.haarbiter.agent.engine.mysql.rebuild.ExternalTools;
 import org.haarbiter.agent.engine.mysql.rebuild.MysqlClone;
 import org.haarbiter.agent.engine.mysql.rebuild.MysqlErrantTransactions;
+import org.haarbiter.agent.engine.mysql.relaylog.RelayLogSettings;
 import org.haarbiter.agent.engine.mysql.replication.ApplierErrorTracker;
 import org.haarbiter.agent.engine.mysql.replication.ApplierStallDetector;
 import org.haarbiter.agent.engine.mysql.replication.MysqlChannels;
@@ -109,12 +111,26 @@ public final class MysqlEngine extends SqlEngine {
 
     private static final int OFFLINE_MODE = 3032;
     private static final int NOT_CONFIGURED = 1200;
-    private static final int NO_SOURCE = 13117;
+    /** ER_REPLICA_FATAL_ERROR. A statement fails with it if the channel has no source. */
+    private static final int FATAL_ERROR = 13117;
+
+    private static final int RELAY_LOG_READ_FAILURE = 13121;
     private static final int STOP_APPLIER_FIRST = 3081;
     private static final int STOP_REPLICA_FIRST = 3021;
 
-    /** True if the server discards its relay log at startup and fetches unapplied transactions again. */
-    private volatile boolean relayLogRecovery;
+    /**
+     * ER_RELAY_LOG_INIT and ER_REPLICA_RLI_INIT_REPOSITORY of a statement, and the applier's ER_REPLICA_RELAY_LOG_READ_FAILURE and
+     * ER_SERVER_REPLICA_AM_INIT_REPOSITORY.
+     */
+    private static final Set<Integer> UNREADABLE_RELAY_LOG = Set.of(1380, 1872, RELAY_LOG_READ_FAILURE, 13124);
+    /** The applier has no error number for a file that it cannot open. The texts are those of {@code Binlog_read_error}. */
+    private static final Pattern DAMAGED_HEADER = Pattern.compile(
+            "header from the binary log|bad magic number|Could not open log file|in the middle of event|Event too (small|big)");
+
+    /** True once this process's relay log was discarded. If it is unreadable again, the cause is not a crash, and an operator must see it. */
+    private volatile boolean relayLogDiscarded;
+    /** True once the agent has tried to start the receiver of this process, which may have sent acks since. */
+    private volatile boolean hasFollowed;
 
     private volatile SemiSyncPlugins plugins = SemiSyncPlugins.UNKNOWN;
 
@@ -179,12 +195,14 @@ public final class MysqlEngine extends SqlEngine {
                 + " (SELECT MAX(LAST_ERROR_NUMBER) FROM performance_schema.replication_applier_status_by_worker"
                 + " WHERE CHANNEL_NAME='') AS APPLIER_ERRNO,"
                 + " (SELECT MAX(LAST_ERROR_MESSAGE) FROM performance_schema.replication_applier_status_by_worker"
-                + " WHERE CHANNEL_NAME='') AS APPLIER_ERROR"
+                + " WHERE CHANNEL_NAME='') AS APPLIER_ERROR,"
+                + " k.LAST_ERROR_NUMBER AS COORDINATOR_ERRNO, k.LAST_ERROR_MESSAGE AS COORDINATOR_ERROR"
                 + " FROM performance_schema.replication_connection_configuration c"
                 + " JOIN performance_schema.replication_connection_status s USING (CHANNEL_NAME)"
                 + " JOIN performance_schema.replication_applier_status a USING (CHANNEL_NAME)"
+                + " LEFT JOIN performance_schema.replication_applier_status_by_coordinator k USING (CHANNEL_NAME)"
                 + " WHERE c.CHANNEL_NAME='';"
-                + "SELECT @@global.max_connections AS MAX_CONNECTIONS"
+                + "SELECT @@global.max_connections AS MAX_CONNECTIONS, " + RelayLogSettings.COLUMNS
                 + (loaded.sourceLoaded()
                         ? ", @@global.rpl_semi_sync_source_enabled AS SOURCE_ENABLED,"
                                 + " @@global.rpl_semi_sync_source_wait_for_replica_count AS SOURCE_COUNT,"
@@ -226,14 +244,25 @@ public final class MysqlEngine extends SqlEngine {
                         .equals("ON")
                 && !driftDetector.wasDisabledExternally(
                         counters.number(plugins.translate("Rpl_semi_sync_source_no_times"), -1));
+        // The coordinator reads the relay log. After a worker's error, its own only refers to that.
+        String failed = configured && channel.number(0, "APPLIER_ERRNO", 0) == 0 ? "COORDINATOR" : "APPLIER";
+        int applierErrno = configured ? (int) channel.number(0, failed + "_ERRNO", 0) : 0;
+        String applierError = configured ? channel.text(0, failed + "_ERROR") : "";
+        if (applierErrno == FATAL_ERROR && DAMAGED_HEADER.matcher(applierError).find()) {
+            applierErrno = RELAY_LOG_READ_FAILURE;
+        }
+        if (receiver == ReplicaStatus.ReceiverState.RUNNING && needsNewRelayLog(applierErrno)) {
+            // What it receives can never be applied. The core then repeats the command to follow, which repairs that.
+            receiver = ReplicaStatus.ReceiverState.CONNECTING;
+        }
         return new ReplicaStatus(
                 configured ? new HostPort(channel.text(0, "HOST"), (int) channel.number(0, "PORT", 0)) : null,
                 receiver,
                 configured ? (int) channel.number(0, "LAST_ERROR_NUMBER", 0) : 0,
                 configured ? channel.text(0, "LAST_ERROR_MESSAGE") : "",
                 configured && channel.text(0, "APPLIER").equals("ON"),
-                configured ? (int) channel.number(0, "APPLIER_ERRNO", 0) : 0,
-                configured ? channel.text(0, "APPLIER_ERROR") : "",
+                applierErrno,
+                applierError,
                 received,
                 configured
                         ? channel.text(0, "COUNT_RECEIVED_HEARTBEATS") + " "
@@ -260,15 +289,9 @@ public final class MysqlEngine extends SqlEngine {
     @Override
     public void onAttach(ReconnectingMysqlConnection connection, ServerProcess server, long deadline)
             throws MysqlException {
-        List<QueryResult> results =
-                connection.run(server, SemiSyncPlugins.SQL + ";SELECT @@global.relay_log_recovery", deadline);
-        plugins = SemiSyncPlugins.of(results.get(0));
-        relayLogRecovery = results.get(1).text(0, 0).equals("1");
-    }
-
-    @Override
-    public boolean dropsRelayLogOnRestart() {
-        return relayLogRecovery;
+        relayLogDiscarded = false;
+        hasFollowed = false;
+        refreshMetadata(connection, server, deadline);
     }
 
     /** Rechecks the semi-sync plugins, because an operator may load one at run time. */
@@ -410,7 +433,10 @@ public final class MysqlEngine extends SqlEngine {
         }
         scheduleChannelRestart();
         ReplicaStatus status = observer.lastReplication();
-        if (status != null && status.source() != null && !status.applierRunning() && status.applierErrno() == 0) {
+        if (status != null
+                && status.source() != null
+                && !status.applierRunning()
+                && (status.applierErrno() == 0 || UNREADABLE_RELAY_LOG.contains(status.applierErrno()))) {
             startApplier(deadline);
             return null;
         }
@@ -459,14 +485,17 @@ public final class MysqlEngine extends SqlEngine {
     }
 
     private static boolean isNotReplicaError(MysqlException e) {
-        return e.kind() == MysqlException.Kind.REJECTED && (e.code() == NOT_CONFIGURED || e.code() == NO_SOURCE);
+        return e.kind() == MysqlException.Kind.REJECTED && (e.code() == NOT_CONFIGURED || e.code() == FATAL_ERROR);
     }
 
     private void startApplier(long deadline) throws EngineException {
         try {
             commands.tryRun(START_APPLIER, deadline);
         } catch (MysqlException e) {
-            if (!isNotReplicaError(e)) {
+            if (UNREADABLE_RELAY_LOG.contains(e.code())) {
+                // The files stay until a primary can replace them, and the server's seal proves nothing.
+                relayLog.onUnreadable(deadline);
+            } else if (!isNotReplicaError(e)) {
                 throw commands.failure("starting the applier thread", e);
             }
         }
@@ -752,6 +781,53 @@ public final class MysqlEngine extends SqlEngine {
         }
         evictor.awaitPendingStatement(operation, deadline);
         ReplicaStatus status = setReadOnly(operation, deadline);
+        // As relay_log_recovery would, because the server can count a lost transaction as received, and never fetch it.
+        // The source may have purged what a delayed replica has not applied.
+        boolean refetches = relayLog.mayHaveGaps()
+                && !hasFollowed
+                && status.source() != null
+                && !isReceiving(status)
+                && !MysqlDelay.isDelayed(commands, deadline);
+        if (!request.sourceHasAll() || !(refetches || needsNewRelayLog(status.applierErrno()))) {
+            try {
+                startReplication(request, status, operation, deadline);
+                return;
+            } catch (EngineException e) {
+                if (!request.sourceHasAll()
+                        || !(e.getCause() instanceof MysqlException cause && needsNewRelayLog(cause.code()))) {
+                    throw e;
+                }
+            }
+        }
+        discardRelayLog(status, deadline);
+        startReplication(
+                new FollowRequest(request.source(), request.sendsAcks()),
+                observer.queryReplication(operation, deadline),
+                operation,
+                deadline);
+    }
+
+    private boolean needsNewRelayLog(int error) {
+        return UNREADABLE_RELAY_LOG.contains(error) && !relayLogDiscarded;
+    }
+
+    /** Deletes a relay log that cannot be relied on. The source sends its transactions again. */
+    private void discardRelayLog(ReplicaStatus status, long deadline) throws EngineException {
+        String operation = "discarding the relay log, which a crash may have damaged";
+        commands.run(operation, STOP_REPLICA, deadline);
+        if (isReceiving(status)) {
+            // The leader issues a new barrier when it sees the position go back, so it must first see the last ack.
+            throw new EngineException(operation + ": the final position is not reported yet");
+        }
+        LOG.warn(operation);
+        relayLog.onUnreadable(deadline);
+        commands.run(operation, "RESET REPLICA" + DEFAULT_CHANNEL, deadline);
+        relayLogDiscarded = true;
+    }
+
+    private void startReplication(FollowRequest request, ReplicaStatus status, String operation, long deadline)
+            throws EngineException {
+        hasFollowed = true;
         String semiSyncSql = plugins.replicaLoaded() && !status.matchesAcks(request.sendsAcks())
                 ? plugins.translate("SET GLOBAL rpl_semi_sync_replica_enabled=") + (request.sendsAcks() ? 1 : 0) + ";"
                 : "";

@@ -34,6 +34,8 @@ import org.haarbiter.agent.engine.mysql.prepare.OriginalsRecorder;
 import org.haarbiter.agent.engine.mysql.prepare.SqlPreparer;
 import org.haarbiter.agent.engine.mysql.rebuild.ErrantTransactionExporter;
 import org.haarbiter.agent.engine.mysql.rebuild.RebuildCoordinator;
+import org.haarbiter.agent.engine.mysql.relaylog.RelayLogFlusher;
+import org.haarbiter.agent.engine.mysql.relaylog.RelayLogSettings;
 import org.haarbiter.agent.engine.mysql.replication.ExternalChannel;
 import org.haarbiter.agent.engine.mysql.replication.ProbeResult;
 import org.haarbiter.agent.engine.mysql.replication.ReplicaStatus;
@@ -47,6 +49,7 @@ import org.haarbiter.common.model.ConnectivityFailure;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.ResourceUsage;
 import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -81,6 +84,7 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
     final RebuildCoordinator rebuilds;
     final StallResolver stallResolver;
     final SqlObserver observer;
+    final RelayLogFlusher relayLog;
     final RunningEvents runningEvents;
     final ExternalChannel externalChannel;
     final SemiSyncDriftDetector driftDetector = new SemiSyncDriftDetector();
@@ -113,6 +117,8 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
         SecondaryDiskMonitor diskMonitor = new SecondaryDiskMonitor(
                 settings.dataDirectory(), settings.timeouts().diskTimeoutMillis(), local::isAdopted);
         ConfigChecker configChecker = new ConfigChecker(local, this, diskMonitor);
+        this.relayLog =
+                new RelayLogFlusher(settings.dataDirectory(), settings.rebuild().stateDirectory(), local::isAdopted);
         this.observer = new SqlObserver(
                 local,
                 this,
@@ -123,6 +129,7 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
                 sourceChecker,
                 unmanagedChannels,
                 externalChannel,
+                relayLog,
                 diskMonitor);
         this.housekeeper = new SqlHousekeeper(
                 local,
@@ -427,10 +434,44 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
     @Override
     public final @Nullable Observation seal(Duration timeout) throws EngineException {
         long deadline = System.nanoTime() + timeout.toNanos();
+        if (serverProbe.isVersionSupported()) {
+            prepareRelayLog(local.process(), deadline);
+        }
         // First, because it resolves commits that wait for an ack, which also keep the external channel from stopping.
         Observation sealed = sealGroupChannel(timeout);
+        if (serverProbe.isVersionSupported()) {
+            flushUnapplied(sealed, deadline);
+        }
         // A position that was read while the channel existed is not final.
         return removeExternalChannel(deadline) || !serverProbe.isVersionSupported() ? null : sealed;
+    }
+
+    /** The leader may make a sealed position the group's minimum, so it must survive a power loss. What is applied already does. */
+    private void flushUnapplied(@Nullable Observation sealed, long deadline) throws EngineException {
+        ReplicationProtocol protocol = capabilities().protocol();
+        boolean applied;
+        if (sealed != null) {
+            applied = protocol.parse(sealed.applied()).covers(protocol.parse(sealed.received()));
+        } else {
+            List<QueryResult> results = commands.run("reading the sealed position", observer.fullProbeSql(), deadline);
+            applied = parseProbe(results.get(0))
+                    .applied()
+                    .covers(observer.updateReplication(results, 0).received());
+        }
+        if (!applied) {
+            relayLog.flush(deadline);
+        }
+    }
+
+    /** Call before a statement that reads the relay log or starts replication. */
+    private void prepareRelayLog(ServerProcess server, long deadline) throws EngineException {
+        if (!relayLog.isAttachedTo(server.instance())) {
+            // No probe has read the status of this process, as at the connection limit.
+            List<QueryResult> results =
+                    commands.run("locating the relay log", "SELECT " + RelayLogSettings.COLUMNS, deadline);
+            relayLog.onSettings(server.instance(), RelayLogSettings.of(results.get(0)));
+        }
+        relayLog.beforeReplication(deadline);
     }
 
     @Override
@@ -439,6 +480,7 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
         observer.onAcksRequested(request.sendsAcks());
         recordOriginals();
         long deadline = System.nanoTime() + timeout.toNanos();
+        prepareRelayLog(local.process(), deadline);
         removeExternalChannel(deadline);
         if (!local.shutdownLock().tryLock()) {
             throw new EngineException("replicating from " + request.source()
@@ -647,6 +689,7 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
         local.exitHandler().close();
         housekeeper.wakeUp();
         observer.close();
+        relayLog.close();
         commands.close();
         housekeeper.disconnect();
         fences.close();

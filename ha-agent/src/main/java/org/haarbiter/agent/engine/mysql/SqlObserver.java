@@ -23,6 +23,8 @@ import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.client.ReconnectingMysqlConnection;
 import org.haarbiter.agent.engine.mysql.rebuild.RebuildCoordinator;
+import org.haarbiter.agent.engine.mysql.relaylog.RelayLogFlusher;
+import org.haarbiter.agent.engine.mysql.relaylog.RelayLogSettings;
 import org.haarbiter.agent.engine.mysql.replication.ApplierErrorTracker;
 import org.haarbiter.agent.engine.mysql.replication.ExternalChannel;
 import org.haarbiter.agent.engine.mysql.replication.LagEstimator;
@@ -73,6 +75,7 @@ final class SqlObserver implements AutoCloseable {
     private final SourceChecker sourceChecker;
     private final UnmanagedChannels unmanagedChannels;
     private final ExternalChannel externalChannel;
+    private final RelayLogFlusher relayLog;
     private final DiskCanary canary;
     private final SecondaryDiskMonitor diskMonitor;
     private final ReconnectingMysqlConnection statusConnection;
@@ -106,6 +109,7 @@ final class SqlObserver implements AutoCloseable {
             SourceChecker sourceChecker,
             UnmanagedChannels unmanagedChannels,
             ExternalChannel externalChannel,
+            RelayLogFlusher relayLog,
             SecondaryDiskMonitor diskMonitor) {
         MysqlSettings settings = local.settings();
         this.local = local;
@@ -118,6 +122,7 @@ final class SqlObserver implements AutoCloseable {
         this.sourceChecker = sourceChecker;
         this.unmanagedChannels = unmanagedChannels;
         this.externalChannel = externalChannel;
+        this.relayLog = relayLog;
         this.diskMonitor = diskMonitor;
         this.statusConnection = new ReconnectingMysqlConnection(settings);
         this.replicaReader = new ReplicaConnectionReader(local.dialect());
@@ -187,8 +192,9 @@ final class SqlObserver implements AutoCloseable {
                 attachedInstance = server.instance();
             }
             stallResolver.restoreSemiSync(statusConnection, server, deadline);
-            status = queries.parseReplication(
-                    statusConnection.run(server, queries.replicationSql(), deadline), probe.applied());
+            List<QueryResult> results = statusConnection.run(server, queries.replicationSql(), deadline);
+            relayLog.onSettings(server.instance(), RelayLogSettings.of(results.get(1)));
+            status = queries.parseReplication(results, probe.applied());
             status = sourceErrors.adjust(status);
             lastStatus = status;
             statusFresh = true;
@@ -241,7 +247,8 @@ final class SqlObserver implements AutoCloseable {
             problems.add(configChecker.queryFailed("replica connections", rejection));
         }
         ProblemCollector.addIfAny(problems, configChecker.loginProblem());
-        ProblemCollector.addIfAny(problems, canary.unavailable());
+        ProblemCollector.addIfAny(
+                problems, canary.unavailable() == null && hasSource() ? relayLog.problem() : canary.unavailable());
         ProblemCollector.addIfAny(problems, canary.rootProblem());
         ProblemCollector.addIfAny(problems, local.connectionReset().unavailable());
         ProblemCollector.addIfAny(problems, server.killProblem());
@@ -402,7 +409,7 @@ final class SqlObserver implements AutoCloseable {
                 null,
                 SourceErrorTracker.withPurgeBlocker(checks, status),
                 state == ServerState.RUNNING,
-                queries.dropsRelayLogOnRestart(),
+                relayLog.generation(),
                 0,
                 status == null ? ReplicationThreads.NONE : status.stoppedThreads());
     }
@@ -447,7 +454,7 @@ final class SqlObserver implements AutoCloseable {
     @Nullable
     Observation toObservation(ServerProcess server, List<QueryResult> results, int offset) {
         Observation previous = monitor.lastRunning(server.instance());
-        if (previous == null) {
+        if (previous == null || !relayLog.isAttachedTo(server.instance())) {
             return null;
         }
         return rebuilds.withRebuildProblem(observation(

@@ -1,10 +1,10 @@
 package org.haarbiter.agent.engine.mysql;
 
 import java.util.List;
-import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.client.ReconnectingMysqlConnection;
+import org.haarbiter.agent.engine.mysql.relaylog.RelayLogSettings;
 import org.haarbiter.agent.engine.mysql.replication.ProbeResult;
 import org.haarbiter.agent.engine.mysql.replication.ReplicaStatus;
 import org.haarbiter.agent.process.ServerProcess;
@@ -19,7 +19,7 @@ interface StatusQueries {
 
     ProbeResult parseProbe(QueryResult rows);
 
-    /** The statements whose results go to {@link #parseReplication}. */
+    /** The statements whose results go to {@link #parseReplication}. The second has {@link RelayLogSettings#COLUMNS}. */
     String replicationSql();
 
     ReplicaStatus parseReplication(List<QueryResult> results, Position applied);
@@ -49,11 +49,6 @@ interface StatusQueries {
     /** {@link org.haarbiter.agent.engine.ObservedData#lostMillis} of the current server process. */
     default long lostMillis() {
         return -1;
-    }
-
-    /** {@link Observation#dropsUnappliedOnRestart} of the current server process. */
-    default boolean dropsRelayLogOnRestart() {
-        return false;
     }
 
     /** Why no other member can be rebuilt from this one; null if no reason is known. */

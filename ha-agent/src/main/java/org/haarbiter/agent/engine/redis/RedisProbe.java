@@ -263,7 +263,7 @@ final class RedisProbe extends RedisServerProbe {
                         false,
                         false),
                 !info.loading(),
-                false,
+                "",
                 0,
                 ReplicationThreads.NONE);
     }

@@ -69,7 +69,7 @@ final class EngineNode<S extends DatabaseServer> implements AutoCloseable {
                 obs.node(),
                 obs.checks(),
                 obs.fullResponse(),
-                obs.dropsUnappliedOnRestart(),
+                obs.relayLogGeneration(),
                 obs.ageNanos(),
                 obs.stoppedThreads());
     }

@@ -486,7 +486,11 @@ class MysqlEngineIT extends SqlContract {
         resources.add(group);
         EngineNode<SqlServer> node = newNode(group.servers().get(0), TestAccount.AGENT.password());
         nodes.add(node);
-        node.await("the setting", Observation::dropsUnappliedOnRestart);
+        String before = node.awaitState(ServerState.RUNNING).relayLogGeneration();
+        node.server.restart();
+        node.await(
+                "a new generation",
+                obs -> obs.fullResponse() && !obs.relayLogGeneration().equals(before));
     }
 
     @Override

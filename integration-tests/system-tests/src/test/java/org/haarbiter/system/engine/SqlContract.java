@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.mysql.cj.jdbc.MysqlDataSource;
 import com.zaxxer.hikari.HikariDataSource;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
@@ -16,6 +17,7 @@ import java.sql.Statement;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
@@ -32,6 +34,7 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.haarbiter.agent.daemon.AgentLoop;
 import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.EngineException;
@@ -1288,6 +1291,86 @@ abstract class SqlContract extends EngineContract<SqlServer> {
             assertThat(node.probe().hasValidData()).isFalse();
         } finally {
             Files.delete(crashingServer);
+        }
+    }
+
+    /** What a crash can leave of the relay log file that the applier is in. */
+    private enum RelayLogDamage {
+        TORN_EVENT,
+        ZEROS,
+        SHORTER_THAN_APPLIED,
+        GARBAGE,
+        EMPTY,
+        MISSING
+    }
+
+    @Test
+    void damagedRelayLogIsRepairedWithoutARebuild() throws Exception {
+        startLosslessGroup(2);
+        EngineNode<SqlServer> primary = nodes.get(0);
+        EngineNode<SqlServer> replica = nodes.get(1);
+        for (RelayLogDamage damage : RelayLogDamage.values()) {
+            long id = 10L * (damage.ordinal() + 1);
+            primary.write(id);
+            awaitRow(replica, id);
+            replica.server.executeAsRoot("STOP REPLICA SQL_THREAD");
+            Path log;
+            try (Stream<Path> files = Files.list(replica.server.dataDir())) {
+                log = files.filter(file -> file.toString().matches(".*/relay[^/]*\\.\\d+"))
+                        .max(Comparator.naturalOrder())
+                        .orElseThrow();
+            }
+            int appliedBytes = (int) Files.size(log);
+            primary.write(id + 1);
+            primary.write(id + 2);
+            if (damage == RelayLogDamage.MISSING) {
+                // The server flushes a new file before it uses it, so only an older one can be missing.
+                replica.server.executeAsRoot("FLUSH NO_WRITE_TO_BINLOG RELAY LOGS");
+            }
+            String instance = replica.probe().instance();
+            replica.server.kill9();
+            replica.server.awaitExit(EngineNode.TIMEOUT);
+            damage(log, appliedBytes, damage);
+            replica.server.start();
+            replica.await(
+                    "a new process",
+                    obs -> obs.fullResponse() && !obs.instance().equals(instance));
+
+            replica.engine.seal(EngineNode.TIMEOUT);
+            if (damage == RelayLogDamage.TORN_EVENT || damage == RelayLogDamage.ZEROS) {
+                // Without a source.
+                awaitRow(replica, id + 1);
+            }
+            Polling.await("the repair of " + damage, EngineNode.TIMEOUT)
+                    .pollInterval(Polling.backOff())
+                    .ignoreException(EngineException.class)
+                    .untilAsserted(() -> {
+                        // As the core does.
+                        if (!replica.probe().receiving()) {
+                            replica.engine.follow(
+                                    new FollowRequest(primary.server.address(), true), Duration.ofSeconds(3));
+                        }
+                        Observation obs = replica.probe();
+                        assertThat(obs.receiving() && obs.applying())
+                                .as("%s", obs)
+                                .isTrue();
+                        assertThat(rows(replica)).isEqualTo(rows(primary));
+                    });
+        }
+    }
+
+    private static void damage(Path log, int appliedBytes, RelayLogDamage damage) throws IOException {
+        byte[] bytes = Files.readAllBytes(log);
+        switch (damage) {
+            case TORN_EVENT -> Files.write(log, Arrays.copyOf(bytes, bytes.length - 5));
+            case ZEROS -> Files.write(log, Arrays.copyOf(bytes, bytes.length + 4096));
+            case SHORTER_THAN_APPLIED -> Files.write(log, Arrays.copyOf(bytes, appliedBytes - 50));
+            case GARBAGE -> {
+                Arrays.fill(bytes, appliedBytes + 20, appliedBytes + 30, (byte) 0x55);
+                Files.write(log, bytes);
+            }
+            case EMPTY -> Files.write(log, new byte[0]);
+            case MISSING -> Files.delete(log);
         }
     }
 
