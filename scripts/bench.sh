@@ -40,7 +40,7 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
 
   The data is in memory if /dev/shm has 4 GB free, and 1 ms is added to each flush of a server, agent or master. Every benchmark
   accepts --flush-millis MS to change that. The default is 0 with --work and --baseline containers, which use a real disk. It is
-  also 0 for survive, member and publish, whose loads an adopted group cannot sustain at 1 ms (see overhead).
+  also 0 for member and publish, whose published figures are for data in memory.
 
   failover   Injects a fault into the primary of a real group under load, N times (default 5). Each run starts new masters, agents
              and servers, and measures their first failover with a client that uses the DNS name. Prints min, median, p99 and max
@@ -159,7 +159,7 @@ beside() {
 
 flush_millis=1
 [[ ! " $* " =~ \ (--work[\ =]|--baseline[\ =]containers) ]] || flush_millis=0
-[[ ${1:-} != @(survive|member|publish) ]] || flush_millis=0
+[[ ${1:-} != @(member|publish) ]] || flush_millis=0
 take_flush_option "$flush_millis" "$@"
 set -- "${other_arguments[@]}"
 command=${1:-}

@@ -35,9 +35,9 @@ record SqlConfigInstaller(
               ( (super_)?read_only | offline_mode | event_scheduler | init_rpl_role | server_id | performance_schema
               | gtid_mode | gtid_strict_mode | enforce_gtid_consistency
               | binlog_format | binlog_error_action | sync_binlog | innodb_flush_log_at_trx_commit
-              | sync_relay_log | relay_log_recovery | relay_log_purge | max_relay_log_size
+              | relay_log_recovery | relay_log_purge | max_relay_log_size
               | log_(slave|replica)_updates | skip_(slave|replica)_start
-              | (slave|replica)_(net_timeout|preserve_commit_order|parallel_type)
+              | (slave|replica)_(net_timeout|preserve_commit_order|parallel_(type|threads|workers))
               | rpl_semi_sync_[a-z_]+
               )=\\w{1,32}
             | log_bin(=\\w[\\w.-]{0,99})?

@@ -114,7 +114,10 @@ public final class MysqlServer extends ChildSqlServer {
                 log_bin=binlog
                 relay_log=relay
                 """;
-        settings += spec().base() == BaseSettings.STOCK ? REPLICATION_SETTINGS : sampleSettings("mysql-fenced.cnf");
+        // An adoption sets the workers too.
+        settings += spec().base() == BaseSettings.STOCK
+                ? REPLICATION_SETTINGS
+                : sampleSettings("mysql-fenced.cnf") + "replica_parallel_workers=16\n";
         if (spec().base() == BaseSettings.COMPACT) {
             settings += compactSettings();
         }

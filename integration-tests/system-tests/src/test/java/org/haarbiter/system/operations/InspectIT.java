@@ -79,7 +79,7 @@ class InspectIT {
                     factory,
                     address,
                     "report_host=",
-                    "sync_relay_log=10000",
+                    "sync_binlog=10000",
                     mysql ? "log_replica_updates=ON" : "log_slave_updates=OFF");
             if (group.isEmpty()) {
                 server.enableWritesManually();
@@ -111,7 +111,7 @@ class InspectIT {
         assertThat(healthy.get("primary").asText()).isEqualTo(primary.address().toString());
         assertThat(healthy.get("servers")).hasSize(3);
         assertThat(codes(healthy, primary)).contains("MYISAM_TABLE");
-        assertThat(healthy.findValuesAsText("setting")).contains("sync_relay_log");
+        assertThat(healthy.findValuesAsText("setting")).contains("sync_binlog");
         assertThat(healthy.get("commitWaits")).hasSize(2);
         for (SqlServer server : group) {
             assertOnlyRead(queryLog(server));
@@ -120,7 +120,7 @@ class InspectIT {
         CommandOutput text = inspect(PASSWORD, url + primary.address());
         assertThat(text.exitCode()).isEqualTo(8);
         assertThat(text.out())
-                .contains("SERVER_NOT_INSPECTED", "1 of its replication clients", "sync_relay_log: 10000 -> 1");
+                .contains("SERVER_NOT_INSPECTED", "1 of its replication clients", "sync_binlog: 10000 -> 1");
         assertThat(text.out())
                 .containsSubsequence(
                         mysql
@@ -197,11 +197,11 @@ class InspectIT {
     private void assertWrittenFilesWork(SqlServer server) throws Exception {
         Path files = filesOf(server);
         String state =
-                "SELECT CONCAT_WS(' ', @@global.sync_relay_log, @@global.read_only, (SELECT COUNT(*) FROM mysql.user))";
+                "SELECT CONCAT_WS(' ', @@global.sync_binlog, @@global.read_only, (SELECT COUNT(*) FROM mysql.user))";
         String before = server.queryAsRoot(state);
         runScript(server, files.resolve("accounts.sql"));
         runScript(server, files.resolve("online.sql"));
-        assertThat(server.queryAsRoot("SELECT @@global.sync_relay_log")).isEqualTo("1");
+        assertThat(server.queryAsRoot("SELECT @@global.sync_binlog")).isEqualTo("1");
         assertAgentAccepts(files);
         runScript(server, files.resolve("online-undo.sql"));
         runScript(server, files.resolve("accounts-undo.sql"));
@@ -216,7 +216,7 @@ class InspectIT {
         server.awaitExit(TIMEOUT);
         server.restart();
         server.awaitReady(TIMEOUT);
-        assertThat(server.queryAsRoot("SELECT CONCAT(@@sync_relay_log, @@log_slave_updates + 0, @@log_bin_basename)"))
+        assertThat(server.queryAsRoot("SELECT CONCAT(@@sync_binlog, @@log_slave_updates + 0, @@log_bin_basename)"))
                 .isEqualTo("11" + binlog);
     }
 

@@ -129,12 +129,12 @@ class SqlAdoptionIT extends SqlAdoptionContract {
             transition("adopt", writer);
             SqlServer successor = awaitSteady();
             assertThat(successor).isNotSameAs(original);
-            successor.executeAsRoot("SET GLOBAL sync_relay_log=77");
+            successor.executeAsRoot("SET GLOBAL slave_net_timeout=77");
 
             transition("release", writer, "--no-switchover");
 
             assertThat(snapshot(successor))
-                    .containsEntry("sync_relay_log", "77")
+                    .containsEntry("slave_net_timeout", "77")
                     .containsEntry("sync_binlog", "0")
                     .containsEntry("rpl_semi_sync_master_enabled", "OFF")
                     .containsEntry("arbiter.cnf", "log_bin=binlog");

@@ -85,7 +85,7 @@ class ProtectRunningSqlGroupIT {
             checkWrites("start", Long.MAX_VALUE);
 
             hosts.next("apt install", "y");
-            assertThat(hosts.next("hactl inspect", "Reader-pass-1", 8)).contains("sync_relay_log");
+            assertThat(hosts.next("hactl inspect", "Reader-pass-1", 8)).contains("_net_timeout");
             hosts.next("ha-master init", "");
             join();
             assertUnchanged("settings while observed", settings, settingsOfJoinedServers());

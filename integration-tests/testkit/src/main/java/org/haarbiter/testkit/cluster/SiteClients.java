@@ -8,7 +8,6 @@ import java.util.Optional;
 import java.util.TreeMap;
 import org.haarbiter.testkit.ClientBehavior;
 import org.haarbiter.testkit.DataClient;
-import org.haarbiter.testkit.FlushDelay;
 import org.haarbiter.testkit.HistoryChecker;
 import org.haarbiter.testkit.HistoryChecker.Writer;
 import org.haarbiter.testkit.ReadWorkload;
@@ -36,12 +35,6 @@ public final class SiteClients implements AutoCloseable {
     private static final String REQUESTS = "requests";
     private static final int APPLICATION_CONNECTIONS = 3;
     private static final int APPLICATION_WRITES_PER_SECOND = 15;
-
-    /**
-     * For SQL servers whose flushes take time. With {@code sync_relay_log=1} and 1 ms, MariaDB's replicas fall behind the usual
-     * rate without any fault.
-     */
-    private static final int SLOW_FLUSH_WRITES_PER_SECOND = 6;
 
     private record WriteClient(String name, Writer writer, WriteWorkload.Target target, WriteWorkload workload) {}
 
@@ -99,9 +92,7 @@ public final class SiteClients implements AutoCloseable {
         for (String site : TestTopology.CLIENT_SITES) {
             WriteWorkload.Config config = new WriteWorkload.Config(
                     APPLICATION_CONNECTIONS,
-                    redis || FlushDelay.CONFIGURED.millis().signum() == 0
-                            ? APPLICATION_WRITES_PER_SECOND
-                            : SLOW_FLUSH_WRITES_PER_SECOND,
+                    APPLICATION_WRITES_PER_SECOND,
                     1_000,
                     10_000,
                     nextId,

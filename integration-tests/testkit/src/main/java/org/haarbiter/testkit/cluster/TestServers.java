@@ -99,9 +99,11 @@ public final class TestServers {
         }
         boolean mysql = spec.engine() == TestClusterSpec.Engine.MYSQL;
         String enabled = "rpl_semi_sync_%s_enabled=" + (semiSync ? "ON" : "OFF");
+        // The applier of an adopted server. One that falls behind would leave the primary more of the shared CPUs.
+        String applier = mysql ? "replica_parallel_workers=16" : "slave_parallel_threads=16";
         return primary
                 ? List.of(enabled.formatted(mysql ? "source" : "master"))
-                : List.of(enabled.formatted(mysql ? "replica" : "slave"), "read_only=ON");
+                : List.of(enabled.formatted(mysql ? "replica" : "slave"), "read_only=ON", applier);
     }
 
     private long connectedReplicas() throws SQLException {

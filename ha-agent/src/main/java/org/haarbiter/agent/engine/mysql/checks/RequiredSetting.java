@@ -22,14 +22,7 @@ public record RequiredSetting(String name, String value, Method method, boolean 
     private static final List<RequiredSetting> COMMON = List.of(
             new RequiredSetting("log_bin", "ON", Method.RESTART, false, "No replica can replicate from this server."),
             new RequiredSetting("binlog_format", "ROW", Method.ONLINE, false, "The data on the replicas can diverge."),
-            new RequiredSetting("sync_binlog", "1", Method.ONLINE, true, LOSES_WRITES),
-            new RequiredSetting(
-                    "sync_relay_log",
-                    "1",
-                    Method.ONLINE,
-                    true,
-                    "A host crash loses transactions that this replica acknowledged."));
-
+            new RequiredSetting("sync_binlog", "1", Method.ONLINE, true, LOSES_WRITES));
     private static final List<RequiredSetting> MYSQL = List.of(
             new RequiredSetting("log_replica_updates", "ON", Method.RESTART, false, NO_UPDATES),
             new RequiredSetting(

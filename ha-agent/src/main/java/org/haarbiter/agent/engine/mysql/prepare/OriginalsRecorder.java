@@ -119,6 +119,10 @@ public final class OriginalsRecorder {
                         Stream.of("gtid_mode", SqlAdoptionPlan.GTID_CONSISTENCY, "max_relay_log_size"))
                 .filter(server.variables()::containsKey)
                 .forEach(name -> values.put(SqlOriginals.VARIABLE + name, server.variable(name)));
+        if (ParallelApply.isNeeded(server)) {
+            String threads = ParallelApply.variable(server);
+            values.put(SqlOriginals.VARIABLE + threads, server.variable(threads));
+        }
         server.missingPlugins().forEach((name, library) -> values.put(SqlOriginals.MISSING_PLUGIN + name, library));
         store.recordIfAbsent(values);
         captured = true;

@@ -49,6 +49,12 @@ public final class SqlAdoptionPlan {
         if (server.isReplica() && !server.isOn("read_only")) {
             planVariable("read_only", "ON", "Clients can no longer write to this replica.");
         }
+        if (ParallelApply.isNeeded(server)) {
+            planVariable(
+                    ParallelApply.variable(server),
+                    ParallelApply.THREADS,
+                    "Otherwise a busy replica falls behind, and a failover waits for it.");
+        }
         if (server.isMysql()) {
             planGtids();
         }
@@ -169,10 +175,10 @@ public final class SqlAdoptionPlan {
      * never rename an existing binary log.
      */
     public List<String> configLines() {
-        return configLines(server.isOn("log_bin"));
+        return configLines(server.isOn("log_bin"), false);
     }
 
-    List<String> configLines(boolean hasOwnBinaryLog) {
+    List<String> configLines(boolean hasOwnBinaryLog, boolean parallelApplyWasSetUp) {
         List<String> lines = new ArrayList<>();
         for (RequiredSetting setting : RequiredSetting.of(server.dialect())) {
             if (!setting.name().equals("log_bin")) {
@@ -180,6 +186,9 @@ public final class SqlAdoptionPlan {
             } else if (!hasOwnBinaryLog) {
                 lines.add(LOG_BIN_LINE);
             }
+        }
+        if (parallelApplyWasSetUp || ParallelApply.isNeeded(server)) {
+            lines.add(ParallelApply.configLine(server));
         }
         lines.add("read_only=ON");
         if (server.isMysql()) {

@@ -305,12 +305,13 @@ public final class SqlPreparer implements ServerPreparer {
     }
 
     private List<String> managedLines(SqlServerState server) throws EngineException {
+        SqlOriginals stored = originals.read();
         List<String> lines = new SqlAdoptionPlan(server)
-                .configLines(server.isOn("log_bin")
-                        && !originals
-                                .read()
-                                .get(SqlOriginals.VARIABLE + "log_bin")
-                                .equals("OFF"));
+                .configLines(
+                        server.isOn("log_bin")
+                                && !stored.get(SqlOriginals.VARIABLE + "log_bin")
+                                        .equals("OFF"),
+                        ParallelApply.wasSetUp(server, stored));
         lines.addAll(securityPlan(server).configLines());
         return lines;
     }

@@ -45,6 +45,9 @@ final class SqlReleasePlan {
         }
         server.roleVariables().forEach(this::planRoleVariable);
         RequiredSetting.of(server.dialect()).forEach(this::planSetting);
+        if (ParallelApply.wasSetUp(server, originals)) {
+            restore(ParallelApply.variable(server), 1);
+        }
         if (server.isMysql()) {
             String mode = server.variable("gtid_mode");
             steps.addAll(SqlStep.gtidMode(server, mode, variables.getOrDefault("gtid_mode", mode), ""));

@@ -22,6 +22,7 @@ public final class SqlServerState {
     private final Map<String, String> variables;
     private final SemiSyncPlugins semiSync;
     private final QueryResult channels;
+    private final QueryResult origins;
     private final boolean startedFenced;
     private final boolean defaultFilePriv;
 
@@ -34,6 +35,7 @@ public final class SqlServerState {
         this.variables = toMap(results.get(0));
         this.semiSync = SemiSyncPlugins.of(results.get(0));
         this.channels = results.get(1);
+        this.origins = results.get(2);
         // SET GLOBAL hides where read_only came from, so a value that is typical of the arbiter's configuration must
         // confirm it.
         this.startedFenced = isMysql()
@@ -54,9 +56,10 @@ public final class SqlServerState {
     public static SqlServerState read(MysqlConnection session, long deadlineNanos) throws MysqlException {
         String version = session.serverVersion();
         String channelsSql = SqlDialect.ofVersion(version) == SqlDialect.MYSQL
-                ? "SHOW REPLICA STATUS"
+                ? "SHOW REPLICA STATUS;SELECT UPPER(VARIABLE_NAME), VARIABLE_SOURCE FROM performance_schema.variables_info"
+                        + " WHERE VARIABLE_NAME IN ('replica_parallel_workers','slave_parallel_workers')"
                 : "SHOW ALL SLAVES STATUS;SELECT VARIABLE_NAME, GLOBAL_VALUE_ORIGIN"
-                        + " FROM information_schema.SYSTEM_VARIABLES WHERE VARIABLE_NAME IN ('READ_ONLY','SECURE_FILE_PRIV')";
+                        + " FROM information_schema.SYSTEM_VARIABLES WHERE VARIABLE_NAME IN ('READ_ONLY','SECURE_FILE_PRIV','SLAVE_PARALLEL_THREADS')";
         return new SqlServerState(version, session.run("SHOW GLOBAL VARIABLES;" + channelsSql, deadlineNanos));
     }
 
@@ -142,6 +145,13 @@ public final class SqlServerState {
         return startedFenced;
     }
 
+    /** True if an option of the server's start has set the number of applier threads. */
+    boolean hasConfiguredApplier() {
+        return IntStream.range(0, origins.size())
+                .anyMatch(row -> origins.text(row, 0).contains("_PARALLEL_")
+                        && !origins.text(row, 1).matches("COMPILED|COMPILE-TIME|DYNAMIC|SQL"));
+    }
+
     /** True if secure_file_priv is empty, and no option says so. */
     boolean hasDefaultFilePriv() {
         return defaultFilePriv;
@@ -180,6 +190,13 @@ public final class SqlServerState {
     /** The statement that stops a thread of the default channel, or both if {@code thread} is empty. */
     String stopSql(String thread) {
         return "STOP " + threadClause("", thread);
+    }
+
+    /** The statements that stop the applier of each channel. */
+    List<String> stopAppliersSql() {
+        return IntStream.range(0, channels.size())
+                .mapToObj(row -> "STOP " + threadClause(channelName(row), "SQL_THREAD"))
+                .toList();
     }
 
     /** The statements that start those replication threads that run now, of the default channel or of all others. */

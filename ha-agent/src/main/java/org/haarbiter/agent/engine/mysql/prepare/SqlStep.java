@@ -33,8 +33,10 @@ record SqlStep(ServerChange change, Precondition precondition, List<String> stat
     static SqlStep set(SqlServerState server, String name, String from, String to, int stage, String reason) {
         List<String> statements = new ArrayList<>();
         List<String> cleanup = new ArrayList<>();
-        if (server.isMysql() && name.equals("binlog_format") && (server.isReplica() || server.hasOtherChannels())) {
-            statements.add("STOP REPLICA SQL_THREAD");
+        boolean stopsAppliers =
+                (server.isMysql() && name.equals("binlog_format")) || name.equals(ParallelApply.variable(server));
+        if (stopsAppliers && (server.isReplica() || server.hasOtherChannels())) {
+            statements.addAll(server.stopAppliersSql());
             cleanup.addAll(server.resumeSql(true));
             cleanup.addAll(server.resumeSql(false));
         } else if (server.isReplica() && name.equals(server.semiSync("replica_enabled"))) {
