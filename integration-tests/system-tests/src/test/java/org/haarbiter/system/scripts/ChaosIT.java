@@ -2,18 +2,13 @@ package org.haarbiter.system.scripts;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import java.nio.file.DirectoryStream;
-import java.nio.file.FileSystem;
-import java.nio.file.FileSystems;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import org.haarbiter.sim.MutantRunner;
+import org.haarbiter.system.MutatedCheckout;
 import org.haarbiter.system.RootPrivileges;
 import org.haarbiter.testkit.Checkout;
-import org.haarbiter.testkit.ServerBinaries;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -56,12 +51,11 @@ class ChaosIT {
                 .doesNotContain("healed after all");
     }
 
-    /** With sync_relay_log=1 and slow flushes, the batch job stalls all commits, and requests use up the connections. */
     @Test
     void loadFollowsFailoverAndOldPrimaryRecoversFromItsDisk() throws Exception {
         assertThat(ScriptRunner.run(
                         Checkout.root(),
-                        "chaos.sh --engine mysql --flush-millis 0 --sysbench 10 --requests 10 --batch-job --episode power-off:primary@1+hold",
+                        "chaos.sh --engine mysql --sysbench 10 --requests 10 --batch-job --episode power-off:primary@1+hold",
                         0))
                 .contains("failover ")
                 .containsPattern("sysbench: [1-9]")
@@ -134,28 +128,8 @@ class ChaosIT {
         return runWithClasses(MutantRunner.classesOf(mutant), command);
     }
 
-    /** Runs the command in a checkout that links to this one, apart from the scripts and the mutated jar. */
     private String runWithClasses(Map<String, byte[]> classes, String command) throws Exception {
-        Path root = Checkout.root();
-        boolean inAgent = classes.keySet().iterator().next().startsWith("org.haarbiter.agent.");
-        ServerBinaries.run("cp", "-a", root.resolve("scripts").toString(), mutatedCheckout.toString());
-        for (String module : List.of("conf", "integration-tests", inAgent ? "ha-master" : "ha-agent")) {
-            Files.createSymbolicLink(mutatedCheckout.resolve(module), root.resolve(module));
-        }
-        String target = inAgent ? "ha-agent/target" : "ha-master/target";
-        Path copy = Files.createDirectories(mutatedCheckout.resolve(target));
-        Files.createSymbolicLink(copy.resolve("lib"), root.resolve(target).resolve("lib"));
-        try (DirectoryStream<Path> jars = Files.newDirectoryStream(root.resolve(target), "*.jar")) {
-            for (Path jar : jars) {
-                try (FileSystem contents =
-                        FileSystems.newFileSystem(Files.copy(jar, copy.resolve(jar.getFileName())))) {
-                    for (Map.Entry<String, byte[]> mutated : classes.entrySet()) {
-                        Files.write(
-                                contents.getPath(mutated.getKey().replace('.', '/') + ".class"), mutated.getValue());
-                    }
-                }
-            }
-        }
+        MutatedCheckout.create(mutatedCheckout, classes);
         return ScriptRunner.run(mutatedCheckout, command, 1);
     }
 }
