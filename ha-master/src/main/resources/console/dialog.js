@@ -209,7 +209,7 @@ function confirmation(form, title) {
       ${form.subject.restores ? html`<dt>Changes</dt><dd>${form.subject.restores.map(line => html`<div>${line}</div>`)}</dd>` : nothing}
       ${plan?.accepted && !form.lossAcceptedAt && (!values.to || plan.to === values.to) ? html`<dt>Data loss</dt><dd>${plan.loss}</dd>
         ${plan.warnings.map(warning => html`<dt>Warning</dt><dd class="state degraded">${warning}</dd>`)}
-        <dt>Without writes</dt><dd>${plan.outage.expectedMillis == null ? plan.outage.description : `about ${duration(plan.outage.expectedMillis)}, based on earlier switches`}</dd>` : nothing}</dl>
+        <dt>Without writes</dt><dd>${plan.outage.description}</dd>` : nothing}</dl>
     ${spec.plan ? candidates(form) : nothing}
     ${Object.entries(spec.fields ?? {}).map(([name, field]) => input(form, name, field))}
     ${spec.loss ? html`<label class="loss"><input id="loss" type="checkbox" .checked=${form.lossAcceptedAt > 0}

@@ -15,7 +15,7 @@ const CELLS_PER_SCREEN = 500;
 const MAX_LIST_ITEMS = 5;
 /** The minimum number of groups with a common cause that are merged into one line. */
 const MIN_MERGED_GROUPS = 3;
-const HEADERS = ['Group', 'State', 'Engine', 'Primary', 'Site', 'Address', 'Epoch', 'Healthy', 'Lag', 'DNS', 'Last switch'];
+const HEADERS = ['Group', 'State', 'Engine', 'Primary', 'Site', 'Address', 'Epoch', 'Healthy', 'Lag', 'Failover', 'DNS', 'Last switch'];
 
 /** Orders by colour, worst first, then by state, severity and priority. @param {any} a @param {any} b */
 const byUrgency = (a, b) => rank(colour(a)) - rank(colour(b)) || rank(a.state) - rank(b.state) || isCritical(b) - isCritical(a) || a.policy.priority - b.policy.priority;
@@ -119,7 +119,7 @@ const HEALTHY_CELL = html`<a></a>`;
 const row = (group, index, nowMillis) => html`<div class="row" role="row" aria-rowindex=${index + 2}>
   <span role="cell"><a href=${pathOf(group)}>${group.name}</a>${group.cluster ? html` <span class="muted">${group.cluster}</span>` : nothing}</span>
   <span role="cell" class="state ${colour(group)}">${stateOf(group.state).symbol} ${colour(group) !== group.state ? 'critical' : group.state === 'ok' ? 'healthy' : group.state}</span>
-  ${[group.engine, group.primary, group.site, group.primaryAddress, group.epoch, `${group.health.healthyMembers}/${group.health.members}`, duration(group.health.maxLagMillis), group.dns,
+  ${[group.engine, group.primary, group.site, group.primaryAddress, group.epoch, `${group.health.healthyMembers}/${group.health.members}`, duration(group.health.maxLagMillis), duration(group.health.failoverMillis), group.dns,
     group.lastSuccessfulSwitch ? ago(group.lastSuccessfulSwitch.timestampMillis, nowMillis) : 'never'].map(cell => html`<span role="cell">${cell}</span>`)}</div>`;
 
 /** A virtualized table: only the visible rows are in the DOM. @param {any[]} groups @param {number} nowMillis */

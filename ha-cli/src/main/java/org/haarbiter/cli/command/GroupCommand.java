@@ -15,6 +15,7 @@ import org.haarbiter.common.api.GroupSummary;
 import org.haarbiter.common.api.GroupView;
 import org.haarbiter.common.api.MemberView;
 import org.haarbiter.common.api.PolicyPatch;
+import org.haarbiter.common.api.ReadinessView;
 import org.haarbiter.common.api.RegistrationView;
 import org.haarbiter.common.api.StatusView;
 import org.jspecify.annotations.Nullable;
@@ -37,8 +38,18 @@ import picocli.CommandLine.Parameters;
             GroupCommand.Forget.class
         })
 final class GroupCommand extends ParentCommand {
-    static final List<String> HEADERS =
-            List.of("GROUP", "ENGINE", "STATE", "PRIMARY", "ADDRESS", "EPOCH", "HEALTHY", "LAG", "DNS", "ACKS FROM");
+    static final List<String> HEADERS = List.of(
+            "GROUP",
+            "ENGINE",
+            "STATE",
+            "PRIMARY",
+            "ADDRESS",
+            "EPOCH",
+            "HEALTHY",
+            "LAG",
+            "FAILOVER",
+            "DNS",
+            "ACKS FROM");
 
     static String table(TablePrinter printer, List<GroupSummary> groups) {
         return groups.isEmpty()
@@ -56,6 +67,7 @@ final class GroupCommand extends ParentCommand {
                 Long.toString(group.epoch()),
                 group.health().healthyMembers() + "/" + group.health().members(),
                 TablePrinter.duration(group.health().maxLagMillis()),
+                TablePrinter.duration(group.health().failoverMillis()),
                 group.dns(),
                 TablePrinter.orDash(String.join(",", group.health().syncReplicas())));
     }
@@ -199,6 +211,10 @@ final class GroupCommand extends ParentCommand {
                                 : "the primary stays writable while the agents of "
                                         + String.join(", ", view.guarantees().peers()) + " renew its lease"));
                 out.println("On agent loss:   " + view.guarantees().agentLossProtection());
+            }
+            ReadinessView readiness = view.readiness();
+            if (readiness != null && readiness.failoverMillis() != null) {
+                out.println("Failover now:    about " + TablePrinter.duration(readiness.failoverMillis()));
             }
             printVirtualIps(out, view.members());
             out.println();

@@ -87,7 +87,7 @@ class HactlTest {
         assertThat(result.out())
                 .startsWith("PROBLEMS\n  warning MASTER_UNREACHABLE m3: ")
                 .contains("127.0.0.3:7100 is unreachable from m1");
-        assertThat(result.out()).containsPattern("orders +mysql +ok +db-1 +127.0.1.1:3306 +1 +3/3 +0 ms +current");
+        assertThat(result.out()).containsPattern("orders +mysql +ok +db-1 +127.0.1.1:3306 +1 +3/3 +0 ms +250 ms +current");
         assertThat(result.out()).doesNotContain("\u001b");
     }
 
@@ -429,7 +429,7 @@ class HactlTest {
         assertThat(status.out())
                 .containsPattern("DNS_PENDING orders: .*epoch 2.*127.0.0.53:53: no answer")
                 .containsPattern("SERVER_DOWN orders/db-1: .*exited on signal 9")
-                .containsPattern("orders +mysql +degraded +db-2 +127.0.1.2:3306 +2 +2/3 +0 ms +pending");
+                .containsPattern("orders +mysql +degraded +db-2 +127.0.1.2:3306 +2 +2/3 +0 ms +250 ms +pending");
         HactlResult log = hactl("log", "orders", "--limit", "1");
         assertThat(log.out())
                 .contains("Group orders, epoch 2: failover from db-1 to db-2: completed")

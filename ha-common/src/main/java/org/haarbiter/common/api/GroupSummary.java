@@ -55,6 +55,7 @@ public record GroupSummary(
      * @param healthyMembers the number of members that are reachable, running and fulfilling their role
      * @param syncReplicas the replicas that acknowledge commits; empty if commits wait for none
      * @param maxLagMillis the largest lag among the replicas; null if unknown
+     * @param failoverMillis how long a failover would take now, in ms, without failure detection; null if none could succeed
      * @param unreachableSites the sites in which all of the group's members are unreachable
      * @param unhealthySites the site of each unhealthy member, one element per member
      * @param problemSites the site of each member that has a problem, by member name
@@ -64,6 +65,7 @@ public record GroupSummary(
             int healthyMembers,
             List<String> syncReplicas,
             @Nullable Long maxLagMillis,
+            @Nullable Long failoverMillis,
             List<String> unreachableSites,
             List<String> unhealthySites,
             SortedMap<String, String> problemSites) {
@@ -83,14 +85,15 @@ public record GroupSummary(
      */
     public record PolicySummary(int priority, String durability, String drills, boolean paused) {}
 
-    /** Returns a copy with the given lag in ms and last successful switch. */
-    public GroupSummary withLagAndLastSwitch(
-            @Nullable Long maxLagMillis, WhyView.@Nullable CompletedSwitch lastSwitch) {
+    /** Returns a copy with the given lag and failover estimate, in ms, and last successful switch. */
+    public GroupSummary withCurrentValues(
+            @Nullable Long maxLagMillis, @Nullable Long failoverMillis, WhyView.@Nullable CompletedSwitch lastSwitch) {
         Health updatedHealth = new Health(
                 health.members(),
                 health.healthyMembers(),
                 health.syncReplicas(),
                 maxLagMillis,
+                failoverMillis,
                 health.unreachableSites(),
                 health.unhealthySites(),
                 health.problemSites());

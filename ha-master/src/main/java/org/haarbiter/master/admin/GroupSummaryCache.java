@@ -40,7 +40,7 @@ public final class GroupSummaryCache {
         GroupSummary reused = cached != null
                         && nowNanos - cached.builtNanos() < MAX_AGE_NANOS
                         && arbiter.isQuietSince(group, cached.builtNanos())
-                ? GroupViewBuilder.reuseSummary(cached.summary(), arbiter, masterInfo)
+                ? GroupViewBuilder.reuseSummary(cached.summary(), arbiter, masterInfo, nowNanos, timestampMillis)
                 : null;
         return reused == null ? refresh(arbiter, masterInfo, group, nowNanos, timestampMillis) : reused;
     }

@@ -31,6 +31,7 @@ import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.Explanation;
+import org.haarbiter.master.core.rules.FailoverEstimate;
 import org.haarbiter.master.core.rules.Readiness;
 import org.haarbiter.master.core.state.AckRole;
 import org.haarbiter.master.core.state.Group;
@@ -98,6 +99,7 @@ final class GroupViewBuilder {
                         (int) members.stream().filter(MemberView::healthy).count(),
                         syncReplicas(),
                         Views.nullIfUnknown(lag),
+                        readiness == null ? null : readiness.failoverMillis(),
                         unreachableSites(),
                         members.stream()
                                 .filter(member -> !member.healthy())
@@ -120,11 +122,12 @@ final class GroupViewBuilder {
     }
 
     /**
-     * Updates the cached summary of a healthy, unchanged group with its current lag and last successful switch.
+     * Updates the cached summary of a healthy, unchanged group with its current lag, failover estimate and last successful switch.
      *
      * @return null if the summary must be rebuilt because the group may no longer be healthy
      */
-    static @Nullable GroupSummary reuseSummary(GroupSummary cached, Arbiter arbiter, MasterInfo masterInfo) {
+    static @Nullable GroupSummary reuseSummary(
+            GroupSummary cached, Arbiter arbiter, MasterInfo masterInfo, long nowNanos, long timestampMillis) {
         Group group = arbiter.state().group(cached.name());
         if (group == null
                 || !masterInfo.groupProblems().apply(cached.name()).isEmpty()
@@ -132,15 +135,24 @@ final class GroupViewBuilder {
             return null;
         }
         long lag = -1;
+        boolean hasBacklog = false;
         for (ReceivedReport lastReport : arbiter.reportsOf(cached.name()).values()) {
             if (!lastReport.report().member().equals(group.primary())) {
                 lag = Math.max(lag, lastReport.report().lagMillis());
+                hasBacklog |= lastReport.backlog().applyMillis() > 0;
             }
+        }
+        Long failoverMillis = cached.health().failoverMillis() == null ? null : FailoverEstimate.BASE_MILLIS;
+        if (hasBacklog) {
+            Readiness current = arbiter.readiness(cached.name(), nowNanos, timestampMillis);
+            failoverMillis = current == null ? null : current.failoverMillis();
         }
         return lag >= MemberProblemFinder.HIGH_LAG_MILLIS
                 ? null
-                : cached.withLagAndLastSwitch(
-                        Views.nullIfUnknown(lag), masterInfo.lastSwitch().apply(cached.name()));
+                : cached.withCurrentValues(
+                        Views.nullIfUnknown(lag),
+                        failoverMillis,
+                        masterInfo.lastSwitch().apply(cached.name()));
     }
 
     private List<String> syncReplicas() {
@@ -218,7 +230,11 @@ final class GroupViewBuilder {
 
     private static ReadinessView toView(Readiness readiness) {
         String missing = readiness.firstBlocker();
-        return new ReadinessView(readiness.candidates(), readiness.spareReplicas(), missing == null ? "" : missing);
+        return new ReadinessView(
+                readiness.candidates(),
+                readiness.spareReplicas(),
+                missing == null ? "" : missing,
+                readiness.failoverMillis());
     }
 
     private @Nullable ScheduledView scheduledSwitchover() {

@@ -3,9 +3,11 @@ package org.haarbiter.master.admin;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.OptionalLong;
 import java.util.SortedMap;
 import java.util.stream.Collectors;
+import org.haarbiter.common.model.DurationFormat;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
@@ -14,13 +16,17 @@ import org.haarbiter.common.model.ServerVersion;
 import org.haarbiter.common.model.Severity;
 import org.haarbiter.common.model.VirtualIpStatus;
 import org.haarbiter.common.model.position.Position;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.enrollment.Enrollments;
+import org.haarbiter.master.core.observed.ApplyBacklog;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.AdditionRules;
 import org.haarbiter.master.core.rules.AdoptionCheck;
+import org.haarbiter.master.core.rules.FailoverEstimate;
 import org.haarbiter.master.core.rules.LogRecovery;
+import org.haarbiter.master.core.rules.Readiness;
 import org.haarbiter.master.core.rules.RebuildRules;
 import org.haarbiter.master.core.rules.Remedy;
 import org.haarbiter.master.core.state.AutoRebuild;
@@ -38,6 +44,9 @@ final class MemberProblemFinder {
      * received. Orchestrator uses the same threshold.
      */
     static final long HIGH_LAG_MILLIS = 10_000;
+
+    /** How long a backlog must delay a failover before it is reported, so that a burst of writes is not. */
+    private static final long LASTING_BACKLOG_NANOS = 10_000_000_000L;
 
     /** How long a connected replica may make no progress on what it lacks. One large transaction may take seconds. */
     private static final long GAP_NANOS = 30_000_000_000L;
@@ -464,6 +473,37 @@ final class MemberProblemFinder {
         }
     }
 
+    /** True if the candidate's backlog has been large for some time, and no other candidate would make the failover fast. */
+    private boolean delaysFailover(ReceivedReport replica) {
+        Readiness readiness = observed.readiness();
+        return replica.backlog().slowSinceNanos() <= snapshot.nowNanos() - LASTING_BACKLOG_NANOS
+                && readiness != null
+                && readiness.candidates().contains(replica.report().member())
+                && Objects.requireNonNullElse(readiness.failoverMillis(), 0L) > ApplyBacklog.SLOW_MILLIS;
+    }
+
+    private Problem lagProblem(ReceivedReport replica) {
+        MemberReport report = replica.report();
+        ApplyBacklog backlog = replica.backlog();
+        String remedy = "Check it for a lock, a long statement such as ALTER TABLE, or a slow disk.";
+        if (report.protocol().gtidBased() && !backlog.isStalled(snapshot.nowNanos())) {
+            remedy = "Unless it is catching up or delayed on purpose, raise "
+                    + (report.protocol() == ReplicationProtocol.MARIADB
+                            ? "slave_parallel_threads"
+                            : "replica_parallel_workers")
+                    + ", check it for a slow disk and tables without a primary key, or reduce the writes.";
+        }
+        return Problem.warning(
+                ProblemCode.REPLICATION_LAG_HIGH,
+                "The replica is " + report.lagMillis() / 1000 + " s behind and must catch up before it can take over."
+                        + (backlog.size() == 0 || report.checks().delayed()
+                                ? ""
+                                : " A failover to it would take about "
+                                        + DurationFormat.format(FailoverEstimate.millis(replica)) + ": it "
+                                        + backlog.describe(report.protocol().unit(), snapshot.nowNanos()) + "."),
+                remedy);
+    }
+
     private void findReplicaProblems(Group adoptedGroup, ReceivedReport lastReport, List<Problem> found) {
         MemberReport report = lastReport.report();
         String primary = adoptedGroup.primary();
@@ -505,12 +545,8 @@ final class MemberProblemFinder {
                             : adoptedGroup.protocol().gtidBased()
                                     ? "Check its replication status for an error. If there is none and no backup is running, run: START REPLICA SQL_THREAD"
                                     : "Check its replication status for the error."));
-        } else if (report.lagMillis() >= HIGH_LAG_MILLIS) {
-            found.add(Problem.warning(
-                    ProblemCode.REPLICATION_LAG_HIGH,
-                    "The replica is " + report.lagMillis() / 1000
-                            + " s behind and must catch up before it can take over.",
-                    "Check it for a lock, a long statement such as ALTER TABLE, or a slow disk."));
+        } else if (report.lagMillis() >= HIGH_LAG_MILLIS || delaysFailover(lastReport)) {
+            found.add(lagProblem(lastReport));
         }
         Position errant = errantTransactions(lastReport);
         if (errant != null && !errant.isEmpty()) {

@@ -7,10 +7,14 @@ import java.util.function.Function;
 import org.haarbiter.common.api.OutageView;
 import org.haarbiter.common.api.PlanView;
 import org.haarbiter.common.api.SwitchView;
+import org.haarbiter.common.model.DurationFormat;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.dns.DesiredRecords;
 import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.commands.SwitchPlan;
+import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.rules.FailoverEstimate;
+import org.haarbiter.master.core.rules.Readiness;
 import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Group;
 import org.jspecify.annotations.Nullable;
@@ -58,7 +62,13 @@ final class PlanViewBuilder {
         }
         List<Long> durations = pastFailoverMillis(arbiter, masterInfo, group.name(), plan.switchover());
         String kind = plan.switchover() ? "switchover" : "failover";
-        Long median = durations.isEmpty() ? null : durations.get(durations.size() / 2);
+        Readiness readiness = arbiter.readiness(group.name(), nowNanos, timestampMillis);
+        Long failoverMillis = readiness == null ? null : readiness.failoverMillis();
+        ReceivedReport named =
+                target == null ? null : arbiter.reportsOf(group.name()).get(target);
+        if (named != null && !plan.switchover()) {
+            failoverMillis = plan.accepted() ? FailoverEstimate.millis(named) : null;
+        }
         Group after = plan.groupAfter();
         return new PlanView(
                 group.name(),
@@ -72,13 +82,24 @@ final class PlanViewBuilder {
                 plan.accepted() ? describeDataLoss(group, plan) : "",
                 plan.warnings().stream().map(Problem::text).toList(),
                 after == null ? List.of() : dnsChanges(desiredRecords.apply(group), desiredRecords.apply(after)),
-                new PlanView.Outage(
-                        median,
-                        durations.isEmpty()
-                                ? "unknown: the audit log has no completed " + kind + " of this group"
-                                : median + " ms without writes, the median of " + durations.size() + " (the longest: "
-                                        + durations.get(durations.size() - 1) + " ms)"),
+                outage(plan.switchover(), durations, failoverMillis),
                 timestampMillis);
+    }
+
+    private static PlanView.Outage outage(boolean switchover, List<Long> durations, @Nullable Long failoverMillis) {
+        Long median = durations.isEmpty() ? null : durations.get(durations.size() / 2);
+        String past = median == null
+                ? "unknown: the audit log has no completed " + (switchover ? "switchover" : "failover")
+                        + " of this group"
+                : median + " ms without writes, the median of " + durations.size() + " (the longest: "
+                        + durations.get(durations.size() - 1) + " ms)";
+        if (failoverMillis == null) {
+            return new PlanView.Outage(median, past);
+        }
+        String estimate = "about " + DurationFormat.format(failoverMillis) + " with the current backlog";
+        return switchover
+                ? new PlanView.Outage(median, past + "; a failover would take " + estimate)
+                : new PlanView.Outage(failoverMillis, estimate + (median == null ? "" : "; earlier: " + past));
     }
 
     private static String describeDataLoss(Group group, SwitchPlan plan) {

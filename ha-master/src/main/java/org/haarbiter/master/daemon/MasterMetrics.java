@@ -55,6 +55,7 @@ final class MasterMetrics {
     private final Gauge memberDowntime;
     private final Gauge writable;
     private final Gauge candidates;
+    private final Gauge failoverEstimate;
     private final Gauge auditFailing;
     private final Gauge changesFrozen;
     private final Gauge lastBackupTime;
@@ -106,6 +107,11 @@ final class MasterMetrics {
                 .register(registry);
         candidates = Gauge.build(
                         "ha_group_candidates", "replicas currently eligible for automatic failover; leader only")
+                .labelNames("group")
+                .register(registry);
+        failoverEstimate = Gauge.build(
+                        "ha_group_failover_estimate_seconds",
+                        "how long a failover would take now, without failure detection; absent if none could succeed; leader only")
                 .labelNames("group")
                 .register(registry);
         auditFailing = Gauge.build("ha_audit_failing", "1 while the audit log file cannot be written, otherwise 0")
@@ -217,6 +223,7 @@ final class MasterMetrics {
             memberDowntime.clear();
             writable.clear();
             candidates.clear();
+            failoverEstimate.clear();
             dnsPending.clear();
             dnsServerBehind.clear();
             unreachableMembers.set(0);
@@ -257,6 +264,7 @@ final class MasterMetrics {
                     .forEach(name -> {
                         writable.remove(name);
                         candidates.remove(name);
+                        failoverEstimate.remove(name);
                         readinessNanos.remove(name);
                     });
         }
@@ -343,6 +351,12 @@ final class MasterMetrics {
                                 readiness != null && readiness.firstBlocker() == null
                                         ? readiness.candidates().size()
                                         : 0);
+                Long failoverMillis = readiness == null ? null : readiness.failoverMillis();
+                if (failoverMillis == null) {
+                    failoverEstimate.remove(name);
+                } else {
+                    failoverEstimate.labels(name).set(failoverMillis / 1e3);
+                }
             }
         }
         unreachableMembers.set(arbiter.liveness().unreachableCount());

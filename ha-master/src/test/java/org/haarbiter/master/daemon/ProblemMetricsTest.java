@@ -56,7 +56,7 @@ class ProblemMetricsTest {
                 "db1:3306",
                 "north",
                 1,
-                new GroupSummary.Health(3, 3, List.of(), 0L, List.of(), List.of(), new TreeMap<>()),
+                new GroupSummary.Health(3, 3, List.of(), 0L, 250L, List.of(), List.of(), new TreeMap<>()),
                 "none",
                 List.of(),
                 List.of(),

@@ -27,6 +27,7 @@ import org.jspecify.annotations.Nullable;
  * @param probedNanos a lower bound for the start of the report's probe, valid if the report is from the current term;
  *     {@link Long#MIN_VALUE} if unknown
  * @param data how far the member's data can be trusted
+ * @param backlog what the member has yet to apply
  */
 public record ReceivedReport(
         MemberReport report,
@@ -36,7 +37,8 @@ public record ReceivedReport(
         Since since,
         long arrivedNanos,
         long probedNanos,
-        DataState data) {
+        DataState data,
+        ApplyBacklog backlog) {
     /**
      * When the member's current values were first reported.
      *
@@ -125,7 +127,7 @@ public record ReceivedReport(
     }
 
     ReceivedReport arrivedAt(long nanos) {
-        return new ReceivedReport(report, received, applied, purged, since, nanos, probedNanos, data);
+        return new ReceivedReport(report, received, applied, purged, since, nanos, probedNanos, data, backlog);
     }
 
     /** Combines a new report with the previous one. */
@@ -134,10 +136,12 @@ public record ReceivedReport(
         ReplicationProtocol kind = report.protocol();
         DataState data = DataState.reportedBy(report);
         if (previous == null) {
+            Position received = kind.parse(report.received());
+            Position applied = kind.parse(report.applied());
             return new ReceivedReport(
                     report,
-                    kind.parse(report.received()),
-                    kind.parse(report.applied()),
+                    received,
+                    applied,
                     kind.parse(report.data().purged()),
                     new Since(
                             arrivedNanos,
@@ -162,7 +166,8 @@ public record ReceivedReport(
                             arrivedNanos),
                     arrivedNanos,
                     probedNanos,
-                    data);
+                    data,
+                    ApplyBacklog.NONE.next(received, applied, report.lagMillis(), arrivedNanos));
         }
         MemberReport previousReport = previous.report();
         boolean sameInstance = previousReport.instance().equals(report.instance());
@@ -192,12 +197,14 @@ public record ReceivedReport(
         boolean sameData = sameState
                 && previousReport.data().historyComplete() == complete
                 && (complete || (sameKind && received.covers(previous.received())));
+        Position applied = report.applied().equals(report.received())
+                ? received
+                : sameApplied ? previous.applied() : kind.parse(report.applied());
+        ApplyBacklog backlog = sameInstance ? previous.backlog() : ApplyBacklog.NONE;
         return new ReceivedReport(
                 report,
                 received,
-                report.applied().equals(report.received())
-                        ? received
-                        : sameApplied ? previous.applied() : kind.parse(report.applied()),
+                applied,
                 samePurged ? previous.purged() : kind.parse(report.data().purged()),
                 new Since(
                         samePurged ? previous.since().purgedNanos() : arrivedNanos,
@@ -257,11 +264,13 @@ public record ReceivedReport(
                                 : arrivedNanos),
                 arrivedNanos,
                 probedNanos,
-                data);
+                data,
+                backlog.next(received, applied, report.lagMillis(), arrivedNanos));
     }
 
     ReceivedReport withData(DataState newData) {
-        return new ReceivedReport(report, received, applied, purged, since, arrivedNanos, probedNanos, newData);
+        return new ReceivedReport(
+                report, received, applied, purged, since, arrivedNanos, probedNanos, newData, backlog);
     }
 
     /**

@@ -27,8 +27,14 @@ import org.jspecify.annotations.Nullable;
  *     and the {@link #cooldown}, because they do not stop a manual failover
  * @param remedy what an operator can do about the first blocker once the primary has failed. Unlike the blocker's own
  *     remedy, it may accept data loss
+ * @param failoverMillis the {@link FailoverEstimate}, in ms; null if there is a blocker
  */
-public record Readiness(List<String> candidates, int spareReplicas, List<Problem> blockers, Remedy remedy) {
+public record Readiness(
+        List<String> candidates,
+        int spareReplicas,
+        List<Problem> blockers,
+        Remedy remedy,
+        @Nullable Long failoverMillis) {
 
     public Readiness {
         candidates = List.copyOf(candidates);
@@ -166,7 +172,12 @@ public record Readiness(List<String> candidates, int spareReplicas, List<Problem
                                 || (unmanaged != null && snapshot.isPrimaryHealthy())
                         ? Remedy.of(blockers.get(0))
                         : RecoveryAdvice.overridePolicy(snapshot, blockers.size() == 1 ? excluded : List.of());
-        return new Readiness(candidates, reachable - required, blockers, remedy);
+        return new Readiness(
+                candidates,
+                reachable - required,
+                blockers,
+                remedy,
+                blockers.isEmpty() ? FailoverEstimate.millis(snapshot, candidates) : null);
     }
 
     /** The replicas that could take over if an operator named them, but that the promotion policy excludes. */
