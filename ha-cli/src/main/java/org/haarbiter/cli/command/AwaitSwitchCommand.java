@@ -25,6 +25,7 @@ import picocli.CommandLine.Option;
 /** A command that starts a switch and can wait for it to complete. */
 abstract class AwaitSwitchCommand extends MutatingCommand {
     private static final long POLL_MILLIS = 100;
+    private static final int DEFAULT_WAIT_SECONDS = 30;
 
     @Option(
             names = "--wait",
@@ -37,9 +38,9 @@ abstract class AwaitSwitchCommand extends MutatingCommand {
     @Option(
             names = "--wait-timeout",
             paramLabel = "SECONDS",
-            defaultValue = "30",
-            description = "The maximum time to wait (default: ${DEFAULT-VALUE}).")
-    private int waitTimeoutSeconds;
+            description = "The maximum time to wait (default: " + DEFAULT_WAIT_SECONDS
+                    + ", after a switchover's candidate has caught up).")
+    private @Nullable Integer waitTimeoutSeconds;
 
     /**
      * Starts the switch and, unless disabled, waits for it.
@@ -55,7 +56,7 @@ abstract class AwaitSwitchCommand extends MutatingCommand {
             AdminCommand command,
             BiPredicate<String, String> isExpectedPrimary)
             throws CliException {
-        checkWaitTimeout(waitTimeoutSeconds, 3_600);
+        checkWaitTimeout(waitTimeoutSeconds(), 3_600);
         GroupView before = fetchGroup(client, group);
         Optional<MemberView> target =
                 before.members().stream().filter(m -> m.name().equals(member)).findFirst();
@@ -81,14 +82,18 @@ abstract class AwaitSwitchCommand extends MutatingCommand {
     }
 
     final int waitTimeoutSeconds() {
-        return waitTimeoutSeconds;
+        return waitTimeoutSeconds == null ? DEFAULT_WAIT_SECONDS : waitTimeoutSeconds;
     }
 
     private int awaitCompletion(AdminClient client, String group, long epoch, Predicate<String> isExpectedPrimary)
             throws CliException {
-        long deadline = System.nanoTime() + waitTimeoutSeconds * 1_000_000_000L;
+        long deadline = System.nanoTime() + waitTimeoutSeconds() * 1_000_000_000L;
         GroupView view = fetchGroup(client, group);
         while (!isComplete(view, epoch)) {
+            if (waitTimeoutSeconds == null && view.phase().equals("preparing")) {
+                // Writes continue in this phase, and the leader limits its duration.
+                deadline = System.nanoTime() + DEFAULT_WAIT_SECONDS * 1_000_000_000L;
+            }
             if (System.nanoTime() - deadline >= 0) {
                 boolean promoted = view.epoch() >= epoch && view.phase().equals("steady");
                 throw new CliException(
@@ -96,7 +101,7 @@ abstract class AwaitSwitchCommand extends MutatingCommand {
                         promoted
                                 ? view.primary() + " is writable, but not all DNS servers are updated yet: "
                                         + view.dns().detail() + " (hactl group show " + group + ")"
-                                : "accepted, but not complete after " + waitTimeoutSeconds + " s: "
+                                : "accepted, but not complete after " + waitTimeoutSeconds() + " s: "
                                         + (view.phaseDetail().isEmpty() ? view.phase() : view.phaseDetail())
                                         + " (hactl why "
                                         + group + ")");

@@ -44,7 +44,7 @@ final class DrillCommand extends GroupSwitchCommand {
         if (!shouldWait()) {
             return code;
         }
-        awaitRecovered(client, startNanos);
+        awaitRecovered(client);
         if (!hactl().isMachineOutput()) {
             out().println("drill passed: the group recovered after "
                     + TablePrinter.duration((System.nanoTime() - startNanos) / 1_000_000));
@@ -52,7 +52,8 @@ final class DrillCommand extends GroupSwitchCommand {
         return code;
     }
 
-    private void awaitRecovered(AdminClient client, long startNanos) throws CliException {
+    private void awaitRecovered(AdminClient client) throws CliException {
+        long startNanos = System.nanoTime();
         while (true) {
             GroupView view = fetchGroup(client, group());
             if (view.phase().equals("steady")

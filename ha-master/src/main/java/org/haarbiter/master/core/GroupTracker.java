@@ -48,6 +48,7 @@ import org.haarbiter.master.core.state.PolicyEntries;
 import org.haarbiter.master.core.state.ServingMembers;
 import org.haarbiter.master.core.state.SwitchEntries;
 import org.haarbiter.master.core.state.Transition;
+import org.haarbiter.master.core.state.Trigger;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -617,7 +618,14 @@ final class GroupTracker {
         }
         boolean wasSwitchover =
                 phase instanceof Phase.Preparing || phase instanceof Phase.Draining || phase instanceof Phase.Electing;
+        // A stop has not had its own attempt yet, and cannot wait for the retry delay.
+        ReceivedReport primary = reports.get(group.primary());
+        boolean yieldedToStop = phase instanceof Phase.Preparing preparing
+                && preparing.trigger() != Trigger.AGENT_REQUEST
+                && primary != null
+                && primary.report().agentStatus().switchoverRequest().isStop();
         if (wasSwitchover
+                && !yieldedToStop
                 && previous != null
                 && group.primary().equals(previous.primary())
                 && (group.phase() instanceof Phase.Steady || group.phase() instanceof Phase.Promoting)) {

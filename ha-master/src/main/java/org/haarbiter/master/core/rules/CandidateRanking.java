@@ -212,9 +212,10 @@ public final class CandidateRanking {
         if (eligible.isEmpty()) {
             return null;
         }
-        // A switchover to a replica with more lag would probably be aborted.
+        // A switchover to a replica with more lag would be rejected, or have to wait.
         ReceivedReport best = best(snapshot, eligible);
         eligible.removeIf(replica -> !isPreferredTo(snapshot, replica, best)
+                || CandidateLag.staysBehind(snapshot, replica)
                 || replica.report().lagMillis() > snapshot.settings().waits().drainTimeoutMillis());
         return eligible.isEmpty() ? best : preferred(snapshot, eligible);
     }

@@ -2,6 +2,8 @@ package org.haarbiter.master.core.rules;
 
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.SwitchoverRequest;
+import org.haarbiter.master.core.observed.ApplyBacklog;
 import org.haarbiter.master.core.observed.EligibilityCheck;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.Nanos;
@@ -15,12 +17,10 @@ import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.SwitchEntries.PreparationAborted;
 import org.haarbiter.master.core.state.SwitchEntries.SwitchStarted;
+import org.jspecify.annotations.Nullable;
 
 /** The preparation phase of a switchover, in which the primary is still writable. */
 final class CatchUpRules {
-    /** A switchover candidate with at most this lag, in ms, catches up within the drain timeout. */
-    static final long MAX_LAG_MILLIS = 1_000;
-
     /** {@link Rule#PREPARE}. */
     static Verdict check(GroupSnapshot snapshot) {
         return snapshot.adopted().phase() instanceof Phase.Preparing preparing
@@ -59,15 +59,21 @@ final class CatchUpRules {
         boolean timedOut = snapshot.phaseNanos()
                 >= Nanos.ofMillis(snapshot.settings().waits().drainTimeoutMillis());
         MemberReport report = lastReport.report();
-        boolean nearlyCaughtUp = lastReport.isReplicating() && report.lagMillis() <= MAX_LAG_MILLIS;
+        boolean nearlyCaughtUp = lastReport.isReplicating() && !CandidateLag.isLagging(lastReport);
         if (!nearlyCaughtUp) {
             String lagMessage = candidate + " is lagging behind " + group.primary() + ": "
                     + (lastReport.isReplicating() ? report.lagMillis() + " ms" : "its replication is stopped");
-            return timedOut
-                    ? abort(
-                            snapshot,
-                            lagMessage + " after " + snapshot.settings().waits().drainTimeoutMillis() + " ms")
-                    : new Block(lagMessage);
+            if (!timedOut) {
+                return new Block(lagMessage);
+            }
+            String cause = lagMessage + " after " + snapshot.phaseNanos() / 1_000_000 + " ms";
+            if (!lastReport.isReplicating() || lastReport.backlog().size() == 0) {
+                return abort(snapshot, cause);
+            }
+            String endReason = endOfWaitReason(snapshot, preparing, lastReport);
+            return endReason == null
+                    ? new Block(lagMessage + "; it is gaining")
+                    : abort(snapshot, cause + "; " + endReason);
         }
         String repointedReplica = preparing.repointedReplica();
         boolean repointed =
@@ -109,6 +115,36 @@ final class CatchUpRules {
                         snapshot.evidence(),
                         snapshot.timestampMillis()),
                 "draining " + group.primary() + ": " + evidence);
+    }
+
+    /**
+     * Why the switchover stops waiting for its candidate after the drain timeout; null if it continues. A preparation holds a switch slot and
+     * suspends the rules that repair a steady group, so it yields as soon as either is needed.
+     */
+    private static @Nullable String endOfWaitReason(
+            GroupSnapshot snapshot, Phase.Preparing preparing, ReceivedReport candidate) {
+        if (candidate
+                .backlog()
+                .hasNotGainedFor(snapshot.settings().waits().drainTimeoutMillis(), snapshot.nowNanos())) {
+            return "it " + CandidateLag.describeBacklog(snapshot, candidate);
+        }
+        if (snapshot.phaseNanos() >= Nanos.ofMillis(ApplyBacklog.MAX_CATCH_UP_MILLIS)) {
+            return "a switchover waits no longer";
+        }
+        ReceivedReport primary = snapshot.healthyPrimary();
+        if (primary == null
+                || !primary.data().isValid()
+                || primary.blockedNanos(snapshot.nowNanos())
+                        > Nanos.ofMillis(snapshot.settings().waits().syncReplicaTimeoutMillis()) / 2) {
+            return "the primary cannot commit";
+        }
+        if (primary.report().agentStatus().switchoverRequest() != SwitchoverRequest.NONE) {
+            return "the request of the primary's agent cannot wait";
+        }
+        if (preparing.repointedReplica() != null || Readiness.of(snapshot).spareReplicas() < 0) {
+            return "too few replicas protect the primary meanwhile";
+        }
+        return snapshot.queuedSwitches() > 0 ? "other groups are waiting to switch" : null;
     }
 
     private static boolean replicatesFrom(GroupSnapshot snapshot, String replica, Member source) {

@@ -133,6 +133,13 @@ public final class EvacuationRules {
         if (retryDelay != null) {
             return new Skip(message + "; " + retryDelay);
         }
+        // A long preparation would keep other groups from their turn.
+        ReceivedReport target = snapshot.reportOf(move.target());
+        if (target != null
+                && CandidateLag.expectedWaitMillis(snapshot, target)
+                        > snapshot.settings().waits().drainTimeoutMillis()) {
+            return new Skip(message + "; waiting for " + move.target() + " to catch up");
+        }
         if (!snapshot.inPriorityOrder() || snapshot.otherSwitches() >= evacuation.parallelism()) {
             return new Skip(message + "; queued: " + snapshot.otherSwitches()
                     + " other groups are switching, and the limit is " + evacuation.parallelism());

@@ -56,7 +56,8 @@ final class RequestedSwitchoverRule {
                                     + group.name() + " --accept-data-loss --reason ...')"
                             : "; but no replica could take over" + EligibilityCheck.describeIneligible(snapshot)));
         }
-        CommandOutcome outcome = SwitchoverInitiator.prepare(snapshot, candidate, "rule SWITCHOVER_REQUESTED", cause);
+        CommandOutcome outcome =
+                SwitchoverInitiator.prepareIgnoringLag(snapshot, candidate, "rule SWITCHOVER_REQUESTED", cause);
         return outcome.entry() instanceof PreparationStarted started
                 ? new Fire(started.withTrigger(Trigger.AGENT_REQUEST), cause)
                 : new Skip(cause + "; but " + outcome.message());
@@ -75,10 +76,11 @@ final class RequestedSwitchoverRule {
 
     /** A stop has time for only one attempt, so a replica that is ready now outranks a preferred one. */
     private static @Nullable ReceivedReport candidate(GroupSnapshot snapshot, Predicate<ReceivedReport> filter) {
-        Predicate<ReceivedReport> accepted = filter.and(replica ->
-                SwitchoverInitiator.prepare(snapshot, replica, "", "").entry() != null);
-        Predicate<ReceivedReport> ready =
-                accepted.and(replica -> replica.report().lagMillis() <= CatchUpRules.MAX_LAG_MILLIS);
+        Predicate<ReceivedReport> accepted =
+                filter.and(replica -> SwitchoverInitiator.prepareIgnoringLag(snapshot, replica, "", "")
+                                .entry()
+                        != null);
+        Predicate<ReceivedReport> ready = accepted.and(replica -> !CandidateLag.isLagging(replica));
         // The last filter finds a replica whose rejection can be reported.
         for (Predicate<ReceivedReport> each : List.of(ready, accepted, filter)) {
             ReceivedReport best = bestReplica(snapshot, each);

@@ -2,8 +2,11 @@ package org.haarbiter.master.core.rules;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
+import org.haarbiter.common.model.DurationFormat;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ServerVersion;
+import org.haarbiter.master.core.observed.ApplyBacklog;
 import org.haarbiter.master.core.observed.EligibilityCheck;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.Nanos;
@@ -37,6 +40,12 @@ public final class SwitchoverInitiator {
      */
     public static CommandOutcome validate(
             GroupSnapshot snapshot, @Nullable String targetName, String actor, String reason) {
+        return checkLag(snapshot, validateIgnoringLag(snapshot, targetName, actor, reason));
+    }
+
+    /** Like {@link #validate}, for a caller that waits for the candidate itself. */
+    static CommandOutcome validateIgnoringLag(
+            GroupSnapshot snapshot, @Nullable String targetName, String actor, String reason) {
         Group group = snapshot.adopted();
         if (!(group.phase() instanceof Phase.Steady)) {
             return rejectInProgress(group);
@@ -52,7 +61,7 @@ public final class SwitchoverInitiator {
                     ? CommandOutcome.rejected(
                             "no electable replica of group '" + group.name() + "' is running and replicating from "
                                     + group.primary() + EligibilityCheck.describeIneligible(snapshot))
-                    : prepare(snapshot, best, actor, reason);
+                    : prepareIgnoringLag(snapshot, best, actor, reason);
         }
         Member member = group.members().get(targetName);
         if (member == null) {
@@ -75,11 +84,42 @@ public final class SwitchoverInitiator {
                             ? "its agent has not reported"
                             : "it is " + snapshot.describe(targetName, target)));
         }
-        return prepare(snapshot, target, actor, reason);
+        return prepareIgnoringLag(snapshot, target, actor, reason);
     }
 
     /** Prepares a switchover. A replica that the primary can spare is repointed to the candidate first. */
     public static CommandOutcome prepare(
+            GroupSnapshot snapshot, ReceivedReport candidate, String actor, String reason) {
+        return checkLag(snapshot, prepareIgnoringLag(snapshot, candidate, actor, reason));
+    }
+
+    /** Rejects a switchover whose candidate is not catching up, or adds the expected wait to its message. */
+    private static CommandOutcome checkLag(GroupSnapshot snapshot, CommandOutcome outcome) {
+        if (!(outcome.entry() instanceof SwitchEntries.PreparationStarted started)) {
+            return outcome;
+        }
+        ReceivedReport candidate = Objects.requireNonNull(snapshot.reportOf(started.candidate()));
+        if (CandidateLag.staysBehind(snapshot, candidate)) {
+            return CommandOutcome.rejected(started.candidate() + " is "
+                    + DurationFormat.format(candidate.report().lagMillis())
+                    + " behind, and is not expected to catch up within "
+                    + DurationFormat.exact(ApplyBacklog.MAX_CATCH_UP_MILLIS) + ": it "
+                    + CandidateLag.describeBacklog(snapshot, candidate)
+                    + (candidate.backlog().isStalled(snapshot.nowNanos())
+                            ? " (check it for a lock, a long statement or a replication delay)"
+                            : " (speed up its applier, or reduce the writes)"));
+        }
+        long waitMillis = CandidateLag.expectedWaitMillis(snapshot, candidate);
+        return waitMillis == 0
+                ? outcome
+                : CommandOutcome.accepted(
+                        started,
+                        outcome.message() + "; writes continue for about " + DurationFormat.format(waitMillis)
+                                + " while " + started.candidate() + " catches up");
+    }
+
+    /** Like {@link #prepare}, for a primary that must give up its role, so that even a small chance is worth an attempt. */
+    static CommandOutcome prepareIgnoringLag(
             GroupSnapshot snapshot, ReceivedReport candidate, String actor, String reason) {
         Group group = snapshot.adopted();
         String name = candidate.report().member();
@@ -140,7 +180,10 @@ public final class SwitchoverInitiator {
         boolean hasSpareAcks = primary != null && primary.report().syncReplicas() > group.requiredAcks();
         String site = group.member(candidate).site();
         boolean remoteOnly = SyncSetPlanner.appliesTo(group) && SyncSetPlanner.prefersRemote(snapshot);
+        ReceivedReport candidateReport = snapshot.reportOf(candidate);
+        // A replica of a lagging candidate would be as stale, and send the primary no acks, for the whole wait.
         String repointedReplica = group.protocol().electsPrimary()
+                        || (candidateReport != null && CandidateLag.isLagging(candidateReport))
                         || TransitionEffects.drainsToAllReplicas(snapshot, candidate)
                 ? null
                 : snapshot.reachableReplicas().stream()

@@ -421,14 +421,14 @@ public final class TransitionPlanner {
         if (snapshot.observations().abortedNanos() > snapshot.nowNanos() - SWITCHOVER_RETRY_NANOS) {
             return waiting("the switchover was aborted, and will be retried");
         }
-        CommandOutcome outcome = SwitchoverInitiator.validate(
+        CommandOutcome outcome = SwitchoverInitiator.validateIgnoringLag(
                 snapshot, target, transition.request().actor(), "hactl " + Transition.command(transition.purpose()));
         if (!(outcome.entry() instanceof SwitchEntries.PreparationStarted started)) {
             return blocked(outcome.message());
         }
         boolean allReplicas = TransitionEffects.drainsToAllReplicas(snapshot, started.candidate());
         for (String member : members.matching(name -> allReplicas || name.equals(started.candidate()))) {
-            if (members.report(member).lagMillis() > CatchUpRules.MAX_LAG_MILLIS) {
+            if (members.report(member).lagMillis() > CandidateLag.MAX_LAG_MILLIS) {
                 return waiting("waiting for " + member + " to catch up");
             }
         }
