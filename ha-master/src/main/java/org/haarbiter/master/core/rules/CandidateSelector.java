@@ -28,6 +28,7 @@ final class CandidateSelector {
             CandidateSelector::awaitSeals,
             CandidateSelector::keepOldPrimary,
             CandidateSelector::followOperator,
+            byAcks(CandidateSelector::preferLastWriter),
             byAcks(SelectionByAcks::sealedQuorum),
             byPosition(SelectionByPosition::awaitFence),
             byPosition(selection -> OldPrimaryFenceCheck.awaitReturn(selection.snapshot(), selection.sealing())),
@@ -136,22 +137,56 @@ final class CandidateSelector {
     private static @Nullable Verdict awaitLastWriter(Selection selection) {
         GroupSnapshot snapshot = selection.snapshot();
         Group group = selection.group();
-        RuleSettings settings = snapshot.settings();
         String writer = group.history().writerHistory().lastWritable();
         ReceivedReport writerReport = snapshot.reportOf(writer);
         ReceivedReport candidate = snapshot.reportOf(group.primary());
-        // The agent's wait begins and ends with a response, and the seal itself takes time.
-        long waitMillis = Leases.selectionWaitMillis(settings.leaseMillis())
-                + settings.leaseMillis()
-                + settings.waits().drainTimeoutMillis();
         return group.protocol().positionHasWaitingCommits()
                         && !selection.sealing().acceptDataLoss()
                         && writerReport != null
                         && candidate != null
                         && writerReport.report().sealedEpoch() != group.epoch()
                         && writer.equals(CandidateFilter.readyAlternative(snapshot, candidate))
-                        && snapshot.phaseNanos() < Nanos.ofMillis(waitMillis)
+                        && mayAwaitLastWriter(snapshot)
                 ? new Block("waiting for " + writer + " to be sealed")
+                : null;
+    }
+
+    private static boolean mayAwaitLastWriter(GroupSnapshot snapshot) {
+        RuleSettings settings = snapshot.settings();
+        // The agent's wait begins and ends with a response, and the seal itself takes time.
+        long waitMillis = Leases.selectionWaitMillis(settings.leaseMillis())
+                + settings.leaseMillis()
+                + settings.waits().drainTimeoutMillis();
+        return snapshot.phaseNanos() < Nanos.ofMillis(waitMillis);
+    }
+
+    /**
+     * Prefers the last writer to candidates that cannot write yet, with the proofs of the later steps. Sealed replicas keep applying, so waiting
+     * for that member delays no write, whereas selecting a replica costs it an epoch and often a restart. The wait is limited, because another
+     * failure could undo the lossless proof before it is logged.
+     */
+    private static @Nullable Verdict preferLastWriter(Selection selection) {
+        GroupSnapshot snapshot = selection.snapshot();
+        Group group = selection.group();
+        Trigger trigger = selection.sealing().trigger();
+        if (!(trigger.isSuspicion() || trigger == Trigger.CANDIDATE_LOST)
+                || !SelectionByAcks.hasOnlySlowCandidates(selection)) {
+            return null;
+        }
+        String writer = trigger.isSuspicion()
+                ? group.primary()
+                : group.history().writerHistory().lastWritable();
+        ReceivedReport running = snapshot.runningReport(writer);
+        boolean isPrimary = writer.equals(group.primary());
+        Verdict verdict = isPrimary ? SelectionByAcks.oldPrimary(selection) : returnedMember(selection);
+        if (verdict != null) {
+            return verdict;
+        }
+        boolean mayQualify = isPrimary
+                ? !snapshot.primaryExited() && (running == null || !running.isFenced(group.epoch()))
+                : running != null && running.report().sealedEpoch() != group.epoch();
+        return mayQualify && mayAwaitLastWriter(snapshot)
+                ? new Block("waiting for a replica to apply its backlog, or for " + writer + " to be ready first")
                 : null;
     }
 

@@ -65,7 +65,7 @@ public enum Rule {
             Scope.NOT_SHARDS,
             PromotionRules::checkCandidateLost),
     PREPARE(
-            "Before a switchover, the candidate catches up and another replica is repointed to it; then the primary is drained.",
+            "Before a switchover, the candidate catches up and another replica is repointed to it; then the primary is drained. The switchover waits up to 2 minutes for a candidate that is gaining.",
             CatchUpRules::check),
     DRAIN_LOST(
             "A switchover becomes a failover if the old primary fails while it is drained.",
@@ -80,7 +80,7 @@ public enum Rule {
             Scope.NOT_SHARDS,
             DrainRules::checkAbort),
     SELECT_FAILOVER_CANDIDATE(
-            "In a failover, the candidate is selected once it is proved that the old primary cannot write and no data is lost. A preferred replica that is behind first catches up from the most advanced one. A group that can lose writes keeps an old primary that responds again.",
+            "In a failover, the candidate is selected once it is proved that the old primary cannot write and no data is lost. A preferred replica that is behind first catches up from the most advanced one. A group that can lose writes keeps an old primary that responds again; a lossless one does so while its candidates have a long backlog.",
             Scope.NOT_SHARDS,
             CandidateSelector::check),
     DNS_PUBLISHED(

@@ -46,6 +46,20 @@ final class SelectionByAcks {
                 : selection.select(CandidateRanking.best(snapshot, candidates), proof);
     }
 
+    /** True if the lossless proof holds, but each of its candidates is still working on a long backlog. */
+    static boolean hasOnlySlowCandidates(Selection selection) {
+        if (selection.sealed().stream().noneMatch(replica -> replica.backlog().isSlow())) {
+            return false;
+        }
+        List<ReceivedReport> candidates = selection.eligible(proved(selection));
+        return !candidates.isEmpty()
+                && candidates.stream()
+                        .allMatch(replica -> replica.report().applying()
+                                // Only its promotion ends a replication delay.
+                                && !replica.report().checks().delayed()
+                                && replica.backlog().isSlow());
+    }
+
     private static boolean isReadyDonor(GroupSnapshot snapshot, ReceivedReport donor) {
         ReceivedReport primary = snapshot.reportOf(snapshot.adopted().primary());
         Position newest = snapshot.positions().newest();
