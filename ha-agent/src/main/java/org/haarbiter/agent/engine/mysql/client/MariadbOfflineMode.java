@@ -29,24 +29,37 @@ public final class MariadbOfflineMode {
     public static final String STATUS_SQL =
             "SELECT " + IS_ON + ", " + exists(WAITS) + ", " + exists("COMMAND='Killed' AND " + COMMITS);
 
-    /** Disconnects the clients on the Unix socket whose commits wait. */
-    public static final String DISCONNECT_LOCAL_COMMITS = killCommitsSoftly("HOST NOT LIKE '%:%'");
-
     /** Disconnects all clients on TCP, for an agent that cannot reset their connections. Their commits keep waiting. */
     public static final String DISCONNECT_REMOTE_CLIENTS = killSoftly("HOST LIKE '%:%' AND COMMAND<>'Binlog Dump'");
 
     /** Makes the queued commits whose clients have cancelled them wait for an ack again. They would skip it for their whole group. */
-    public static final String REVOKE_CANCELLATIONS = killCommitsSoftly("COMMAND='Killed'");
+    public static final String REVOKE_CANCELLATIONS = killSoftly(COMMITS + " AND COMMAND='Killed'");
 
     private MariadbOfflineMode() {}
 
-    private static String killCommitsSoftly(String condition) {
-        return killSoftly(COMMITS + " AND " + condition);
+    /**
+     * Disconnects the clients on the Unix socket that may be committing, and spares a backup. The state does not identify a queued commit:
+     * that of XA COMMIT is "starting", and that of DROP TABLE is empty.
+     *
+     * @param keepWaiting true if only an ack may complete the commits. Otherwise the kills do, so the caller must have reset the TCP connections
+     */
+    public static String disconnectLocalSql(MysqlSettings settings, boolean keepWaiting) {
+        return kill(
+                keepWaiting ? "SOFT" : "HARD",
+                "HOST NOT LIKE '%:%' AND (" + COMMITS + " OR (USER<>"
+                        + SqlLiterals.quote(settings.agent().user())
+                        + " AND COMMAND NOT IN ('Sleep','Daemon','Connect','Binlog Dump')"
+                        + " AND COALESCE(INFO, '') NOT LIKE 'BACKUP STAGE%'))");
     }
 
     private static String killSoftly(String condition) {
+        return kill("SOFT", condition);
+    }
+
+    /** The session that waits for the ack comes last, because its hard kill completes the commits of the others. */
+    private static String kill(String mode, String condition) {
         return BEGIN_BLOCK + " FOR s IN (SELECT ID FROM information_schema.PROCESSLIST WHERE USER<>'system user' AND "
-                + condition + ") DO KILL SOFT s.ID; END FOR; END";
+                + condition + " ORDER BY " + WAITS + ") DO KILL " + mode + " s.ID; END FOR; END";
     }
 
     private static String exists(String condition) {

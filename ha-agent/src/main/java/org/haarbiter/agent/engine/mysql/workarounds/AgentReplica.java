@@ -141,14 +141,17 @@ public final class AgentReplica {
         return acks.get();
     }
 
-    /** True if the agent can log in as a replica now. Acknowledges nothing, and a failure does not count for {@link #hasFailed}. */
-    boolean canConnect(long deadline) {
+    /**
+     * True if the agent can log in as a replica now, or lacks only a connection, which disconnecting the clients frees. Acknowledges
+     * nothing, and a failure does not count for {@link #hasFailed}.
+     */
+    boolean mayConnect(long deadline) {
         try {
             connect(deadline).close();
             return true;
         } catch (MysqlException | IOException | GeneralSecurityException e) {
             LOG.warn("cannot connect as a replica: {}", ErrorText.of(e));
-            return false;
+            return e instanceof MysqlException error && error.isTooManyConnections();
         }
     }
 

@@ -45,6 +45,7 @@ final class BlockedCloneResolver implements AutoCloseable {
     private static final String KILLED_WAITER_SQL = "SELECT ID FROM information_schema.PROCESSLIST"
             + " WHERE COMMAND='Killed' AND STATE LIKE 'Waiting for semi-sync ACK%'";
 
+    private final MysqlSettings settings;
     private final SqlDialect dialect;
     private final ConnectionReset connectionReset;
     private final AgentReplica agentReplica;
@@ -73,6 +74,7 @@ final class BlockedCloneResolver implements AutoCloseable {
             AgentReplica agentReplica,
             BlockedWriteResolver writeResolver,
             SemiSyncDriftDetector driftDetector) {
+        this.settings = settings;
         this.dialect = dialect;
         this.connectionReset = connectionReset;
         this.agentReplica = agentReplica;
@@ -142,21 +144,21 @@ final class BlockedCloneResolver implements AutoCloseable {
             AgentReplica.LogPosition end = agentReplica.endOfLog(connection, server, deadline);
             // A client that is still connected would see its unacknowledged commit succeed.
             boolean reset = connectionReset.reset() >= 0;
-            if (!reset && (end == null || !agentReplica.canConnect(deadline))) {
-                // After KILL SOFT, only a kill of the server would end the wait.
+            if (!reset
+                    && !hasKilledWaiter(connection, server, deadline)
+                    && (end == null || !agentReplica.mayConnect(deadline))) {
+                // After KILL SOFT, only a kill of the server would end the wait. A killed waiter needs that anyway.
                 LOG.warn("cannot release the waiting commits: the agent can neither reset connections nor send an ack");
                 return;
             }
-            if (end != null) {
-                connection.run(server, MariadbOfflineMode.DISCONNECT_LOCAL_COMMITS, deadline);
-            }
+            connection.run(server, MariadbOfflineMode.disconnectLocalSql(settings, end != null || !reset), deadline);
             if (reset) {
                 writeResolver.disconnectRemote(connection, server, deadline);
             } else {
                 // A hard kill of one session would complete its whole commit group, whose other clients are connected.
                 connection.run(server, MariadbOfflineMode.DISCONNECT_REMOTE_CLIENTS, deadline);
             }
-            if (!connection.run(server, KILLED_WAITER_SQL, deadline).get(0).isEmpty()) {
+            if (hasKilledWaiter(connection, server, deadline)) {
                 agentReplica.acknowledge(end, connection, server, deadline);
             }
         } catch (MysqlException e) {
@@ -165,6 +167,11 @@ final class BlockedCloneResolver implements AutoCloseable {
             }
             LOG.warn("cannot release the waiting commits: {}; retrying", e.getMessage());
         }
+    }
+
+    private static boolean hasKilledWaiter(ReconnectingMysqlConnection connection, ServerProcess server, long deadline)
+            throws MysqlException {
+        return !connection.run(server, KILLED_WAITER_SQL, deadline).get(0).isEmpty();
     }
 
     /**
