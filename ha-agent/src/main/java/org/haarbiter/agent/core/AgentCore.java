@@ -470,6 +470,17 @@ public final class AgentCore {
         reconciler.onReleased();
     }
 
+    /**
+     * How much longer the leader counts as responding to this primary, in ns; 0 for another role. The contact outlasts one lost heartbeat.
+     * Like a lease, it counts from the sending of the heartbeat, so a response that a pause has delayed proves nothing.
+     */
+    public long leaderContactNanos(int heartbeatIntervalMillis, long nowNanos) {
+        long sentNanos = heartbeats.respondedSentNanos();
+        return goal == null || goal.role() != TargetRole.PRIMARY || sentNanos == Long.MIN_VALUE
+                ? 0
+                : Math.max(0, sentNanos + AgentTimeouts.nanos(3L * heartbeatIntervalMillis) - nowNanos);
+    }
+
     /** The current goal; null before the first. */
     public @Nullable Goal goal() {
         return goal;

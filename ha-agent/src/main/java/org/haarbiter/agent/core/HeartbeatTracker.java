@@ -136,9 +136,14 @@ final class HeartbeatTracker {
         return acceptedNanos;
     }
 
+    /** When the heartbeat that the accepted goal responds to was sent; {@link Long#MIN_VALUE} if unknown. */
+    long respondedSentNanos() {
+        return sentNanos(respondedSequence);
+    }
+
     /** True if the accepted goal responds to a heartbeat that was sent at or after this time. */
     boolean isGoalFrom(long nanos) {
-        return sentNanos(respondedSequence) >= nanos;
+        return respondedSentNanos() >= nanos;
     }
 
     /** The term of the leader whose goal was accepted last. */

@@ -236,6 +236,8 @@ public final class AgentLoop implements AutoCloseable {
     public void onResponse(HeartbeatResponse response) {
         run(() -> {
             core.onResponse(response, ticker.nanos());
+            engine.markLeaderContact(
+                    Duration.ofNanos(core.leaderContactNanos(timing.heartbeatIntervalMillis(), ticker.nanos())));
             latestGoal = core.goal();
             if (isManaged()) {
                 engine.markAdopted();

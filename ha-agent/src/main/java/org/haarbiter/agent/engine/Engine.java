@@ -70,6 +70,13 @@ public interface Engine extends AutoCloseable {
      */
     default void markReleased() {}
 
+    /**
+     * Notifies the engine that a leader has confirmed this primary, and so receives what the probes find. Thread-safe; does not block.
+     *
+     * @param validity how long the engine may assume that without another call; zero or negative ends the assumption
+     */
+    default void markLeaderContact(Duration validity) {}
+
     /** True if the agent must obtain a certificate for the server from the masters. Does not block. */
     default boolean needsServerCertificate() {
         return false;

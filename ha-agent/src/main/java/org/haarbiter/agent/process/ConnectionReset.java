@@ -10,8 +10,10 @@ import java.nio.ByteOrder;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
 import java.util.function.IntConsumer;
@@ -53,6 +55,17 @@ public final class ConnectionReset implements AutoCloseable {
     private static final int ID_BYTES = 48;
     private static final int INODE_OFFSET = 68;
     private static final int RETRANSMISSIONS_OFFSET = 3;
+    private static final int TIMER_OFFSET = 2;
+    private static final int WINDOW_PROBE_TIMER = 4;
+    private static final int EXTENSIONS_OFFSET = HEADER_BYTES + 2;
+    private static final int INET_DIAG_INFO = 2;
+
+    // Offsets in struct tcp_info (linux/tcp.h), plus the attribute's header. The last field exists since Linux 5.4.
+    private static final int TCPI_UNACKED = 4 + 24;
+    private static final int TCPI_LAST_ACK_RECV = 4 + 56;
+    private static final int TCPI_BYTES_ACKED = 4 + 120;
+    private static final int TCPI_SND_WND = 4 + 228;
+
     private static final int INET_DIAG_SKV6ONLY = 11;
     private static final int LISTEN_STATE = 10;
     private static final int ESTABLISHED_STATE = 1;
@@ -300,6 +313,45 @@ public final class ConnectionReset implements AutoCloseable {
         return listeners.isEmpty() ? -1 : clients.size();
     }
 
+    /**
+     * The established connections to the server from these remote ports, by port. If clients share a port, the result has the connection
+     * that has carried the most data. Needs no capability; empty if the kernel does not show the server's sockets.
+     */
+    public synchronized Map<Integer, TcpDelivery> deliveries(Set<Integer> clientPorts) {
+        if (fd < 0) {
+            return Map.of();
+        }
+        Map<Integer, TcpDelivery> deliveries = new HashMap<>();
+        IntConsumer collector = offset -> {
+            int info = clientPorts.contains(remotePort(offset)) ? attributeOffset(offset, INET_DIAG_INFO) : -1;
+            if (info >= 0 && inBytes.getShort(info) >= TCPI_BYTES_ACKED + Long.BYTES) {
+                deliveries.merge(remotePort(offset), delivery(offset, info), (a, b) -> a.bytes() >= b.bytes() ? a : b);
+            }
+        };
+        try {
+            discardResponses();
+            dump(AF_INET, 1 << ESTABLISHED_STATE, port, 0, true, collector);
+            dump(AF_INET6, 1 << ESTABLISHED_STATE, port, 0, true, collector);
+        } catch (LastErrorException e) {
+            LOG.warn("cannot list the connections on port {}: {}", port, LibC.describe(e));
+            return Map.of();
+        }
+        return deliveries;
+    }
+
+    private TcpDelivery delivery(int messageOffset, int infoOffset) {
+        boolean windowClosed = inBytes.getShort(infoOffset) >= TCPI_SND_WND + Integer.BYTES
+                ? inBytes.getInt(infoOffset + TCPI_SND_WND) == 0
+                : inBytes.get(messageOffset + TIMER_OFFSET) == WINDOW_PROBE_TIMER;
+        // A healthy host ignores a window probe within 500 ms of the previous one (tcp_invalid_ratelimit).
+        boolean owesAck = windowClosed
+                ? retransmissions(messageOffset) > 1
+                : retransmissions(messageOffset) > 0 || inBytes.getInt(infoOffset + TCPI_UNACKED) > 0;
+        return new TcpDelivery(
+                inBytes.getLong(infoOffset + TCPI_BYTES_ACKED),
+                owesAck ? Integer.toUnsignedLong(inBytes.getInt(infoOffset + TCPI_LAST_ACK_RECV)) : 0);
+    }
+
     private int remotePort(int messageOffset) {
         return (inBytes.get(messageOffset + 6) & 0xff) << 8 | (inBytes.get(messageOffset + 7) & 0xff);
     }
@@ -309,15 +361,21 @@ public final class ConnectionReset implements AutoCloseable {
     }
 
     private boolean isIpv6Only(int messageOffset) {
+        int offset = attributeOffset(messageOffset, INET_DIAG_SKV6ONLY);
+        return offset >= 0 && inBytes.get(offset + 4) != 0;
+    }
+
+    /** The offset of the header of a message's attribute; -1 if the message has none of this type. */
+    private int attributeOffset(int messageOffset, int type) {
         int end = messageOffset - HEADER_BYTES + inBytes.getInt(messageOffset - HEADER_BYTES);
         int offset = messageOffset + INODE_OFFSET + 4;
         while (offset + 4 < end) {
-            if (inBytes.getShort(offset + 2) == INET_DIAG_SKV6ONLY) {
-                return inBytes.get(offset + 4) != 0;
+            if (inBytes.getShort(offset + 2) == type) {
+                return offset;
             }
             offset += Math.max(4, (inBytes.getShort(offset) + 3) & ~3);
         }
-        return false;
+        return -1;
     }
 
     /** Counts the connections that {@link #reset} would reset now, without resetting any; -1 if that is unknown. */
@@ -418,12 +476,20 @@ public final class ConnectionReset implements AutoCloseable {
 
     /** Passes the offset of each socket's message in {@link #inBytes} to the collector. Port 0 matches any port. */
     private void dump(int family, int states, int localPort, int remotePort, IntConsumer collector) {
+        dump(family, states, localPort, remotePort, false, collector);
+    }
+
+    private void dump(
+            int family, int states, int localPort, int remotePort, boolean withTcpInfo, IntConsumer collector) {
         Arrays.fill(id, (byte) 0);
         id[0] = (byte) (localPort >> 8);
         id[1] = (byte) localPort;
         id[2] = (byte) (remotePort >> 8);
         id[3] = (byte) remotePort;
         writeRequest(0, SOCK_DIAG_BY_FAMILY, (short) (NLM_F_REQUEST | NLM_F_DUMP), family, states, id, 0);
+        if (withTcpInfo) {
+            outBytes.put(EXTENSIONS_OFFSET, (byte) (1 << (INET_DIAG_INFO - 1)));
+        }
         LibC.send(fd, out, REQUEST_BYTES, 0);
         while (true) {
             int length = receive();

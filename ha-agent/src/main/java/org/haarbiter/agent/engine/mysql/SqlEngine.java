@@ -272,6 +272,11 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
     }
 
     @Override
+    public final void markLeaderContact(Duration validity) {
+        stallResolver.markLeaderContact(validity);
+    }
+
+    @Override
     public final void markAdopted() {
         local.markAdopted();
     }

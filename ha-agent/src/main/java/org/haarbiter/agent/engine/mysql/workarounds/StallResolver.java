@@ -1,5 +1,6 @@
 package org.haarbiter.agent.engine.mysql.workarounds;
 
+import java.time.Duration;
 import java.util.List;
 import org.haarbiter.agent.engine.mysql.checks.ProblemCollector;
 import org.haarbiter.agent.engine.mysql.client.LocalServer;
@@ -14,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Applies the workarounds for the known ways in which a primary stalls. For the probe thread, except for {@link #onPromoted}, {@link
- * #onRequiredAcksSet} and {@link #close}.
+ * #onRequiredAcksSet}, {@link #markLeaderContact} and {@link #close}.
  */
 public final class StallResolver implements AutoCloseable {
     private final LocalServer local;
@@ -56,6 +57,13 @@ public final class StallResolver implements AutoCloseable {
     /** True if the stalled commits of a writable server include one whose wait not even a shutdown ends. */
     public boolean hasKilledWaiter() {
         return commitGuard != null && commitGuard.hasKilledWaiter();
+    }
+
+    /** See {@link org.haarbiter.agent.engine.Engine#markLeaderContact}. */
+    public void markLeaderContact(Duration validity) {
+        if (commitGuard != null) {
+            commitGuard.markLeaderContact(validity);
+        }
     }
 
     /** Starts watching for the first write after a promotion. */

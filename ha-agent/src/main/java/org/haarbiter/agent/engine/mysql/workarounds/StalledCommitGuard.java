@@ -1,5 +1,8 @@
 package org.haarbiter.agent.engine.mysql.workarounds;
 
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Set;
 import org.haarbiter.agent.engine.ServerTimeouts;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
@@ -22,6 +25,10 @@ import org.slf4j.LoggerFactory;
  * later commits queue behind the session on a mutex, which no kill interrupts. Their clients stay connected: each would reconnect and leave
  * another session behind, until no replica could connect.
  *
+ * <p>The kill gives its client an error for a commit that usually succeeds later, so a healthy group is spared. No session is killed while
+ * a sync replica is receiving. While a sync replica's host and the leader respond, the guard waits as long as the documented query timeout
+ * allows: the leader would learn of an earlier cancellation from the next probe.
+ *
  * <p>A partition also delays statements, which then arrive just before their cancellations. So a server that is cut off closes its idle
  * sessions, and those statements never run.
  *
@@ -37,6 +44,12 @@ final class StalledCommitGuard {
      */
     private static final long STALL_MILLIS = 400;
 
+    /** The shortest query timeout that write-loss.md recommends. */
+    private static final long QUERY_TIMEOUT_MILLIS = 3_000;
+
+    /** The part of that timeout that is left for the client's statement and for the guard's own. */
+    private static final long STATEMENTS_MILLIS = 250;
+
     /**
      * The limit in the second after a pause of the host. The statements that the pause has delayed have used up most of their timeouts
      * before they run. This is longer than an ack from another site takes.
@@ -48,7 +61,7 @@ final class StalledCommitGuard {
     /** The shortest gap between two probes that indicates a pause. */
     private static final long MIN_PAUSE_GAP_MILLIS = 450;
 
-    /** A large transaction gets time for its transfer, at 100 Mbit/s. Otherwise a bulk load would always fail. */
+    /** A large transaction gets at least the time for 100 Mbit/s. TCP does not show a replica that works through its receive buffer. */
     private static final long BYTES_PER_MILLI = 12_500;
 
     private static final String WAITING_SESSION_SQL =
@@ -68,6 +81,9 @@ final class StalledCommitGuard {
     private final ConnectionReset connectionReset;
     private final AgentReplica agentReplica;
     private final long pauseGapNanos;
+    private final long healthyStallMillis;
+    private final ReplicaTransferTracker transfers = new ReplicaTransferTracker();
+    private volatile long leaderContactEndNanos = System.nanoTime();
 
     private long ackedCommits = -1;
 
@@ -91,6 +107,9 @@ final class StalledCommitGuard {
     StalledCommitGuard(ConnectionReset connectionReset, AgentReplica agentReplica, ServerTimeouts timeouts) {
         // A slower timing probes less often, and its ordinary gaps must not count as pauses.
         this.pauseGapNanos = Math.max(MIN_PAUSE_GAP_MILLIS, 2L * timeouts.probeIntervalMillis()) * 1_000_000;
+        // One probe interval passes before a wait is noticed, and another before its limit is.
+        this.healthyStallMillis =
+                Math.max(STALL_MILLIS, QUERY_TIMEOUT_MILLIS - STATEMENTS_MILLIS - 2L * timeouts.probeIntervalMillis());
         this.agentReplica = agentReplica;
         this.connectionReset = connectionReset;
     }
@@ -121,9 +140,26 @@ final class StalledCommitGuard {
         }
         lastBytes = semiSync.loggedBytes();
         killedWaiter &= semiSync.waitingCommits() > 0;
+        if (waitingMillis == 0 || semiSync.syncReplicas() <= 0) {
+            transfers.reset();
+        } else {
+            List<Integer> ports = replicaPorts(connection, server, deadline);
+            transfers.update(
+                    connectionReset.deliveries(Set.copyOf(ports)),
+                    ports.size(),
+                    semiSync.syncReplicas(),
+                    waitingMillis);
+        }
         long stallMillis = now - afterPauseUntilNanos < 0 ? STALL_AFTER_PAUSE_MILLIS : STALL_MILLIS;
         if (waitingMillis >= stallMillis + Math.max(0, semiSync.loggedBytes() - ackedBytes) / BYTES_PER_MILLI) {
-            disconnectWaitingSession(connection, server, waitingMillis, deadline);
+            QueryResult waiting =
+                    connection.run(server, WAITING_SESSION_SQL, deadline).get(0);
+            // A fence, a backup's release or an earlier agent may have killed it.
+            killedWaiter |= !waiting.isEmpty() && waiting.text(0, 2).equals("Killed");
+            boolean healthy = transfers.syncReplicaResponds() && System.nanoTime() - leaderContactEndNanos < 0;
+            if (transfers.idleMillis(waitingMillis) >= (healthy ? healthyStallMillis : stallMillis)) {
+                disconnectWaitingSession(waiting, connection, server, waitingMillis, deadline);
+            }
         }
         long sinceAckNanos = System.nanoTime() - ackedNanos;
         if (!idleSessionsClosed
@@ -150,12 +186,12 @@ final class StalledCommitGuard {
     }
 
     private void disconnectWaitingSession(
-            ReconnectingMysqlConnection connection, ServerProcess server, long waitingMillis, long deadline)
+            QueryResult waiting,
+            ReconnectingMysqlConnection connection,
+            ServerProcess server,
+            long waitingMillis,
+            long deadline)
             throws MysqlException {
-        QueryResult waiting =
-                connection.run(server, WAITING_SESSION_SQL, deadline).get(0);
-        // A fence, a backup's release or an earlier agent may have killed it.
-        killedWaiter |= !waiting.isEmpty() && waiting.text(0, 2).equals("Killed");
         if (waiting.isEmpty() || lastSession.equals(server.instance() + " " + waiting.text(0, 0))) {
             return;
         }
@@ -194,15 +230,24 @@ final class StalledCommitGuard {
         if (silent.size() < 2) {
             return false;
         }
-        QueryResult replicas = connection
+        List<Integer> ports = replicaPorts(connection, server, deadline);
+        return !ports.isEmpty()
+                && silent.containsAll(ports)
+                && connectionReset.deliveries(Set.copyOf(ports)).values().stream()
+                        .allMatch(ReplicaTransferTracker::isSilent);
+    }
+
+    /** The remote port of each binary log dump thread. */
+    private static List<Integer> replicaPorts(
+            ReconnectingMysqlConnection connection, ServerProcess server, long deadline) throws MysqlException {
+        QueryResult threads = connection
                 .run(server, SqlDialect.MARIADB.dumpThreadsSql(), deadline)
                 .get(0);
-        for (int i = 0; i < replicas.size(); i++) {
-            if (!silent.contains(portOf(replicas.text(i, 1)))) {
-                return false;
-            }
+        List<Integer> ports = new ArrayList<>();
+        for (int i = 0; i < threads.size(); i++) {
+            ports.add(portOf(threads.text(i, 1)));
         }
-        return !replicas.isEmpty();
+        return ports;
     }
 
     /** The port in the process list's host column; 0 for an applier or a client on the Unix socket. */
@@ -221,6 +266,11 @@ final class StalledCommitGuard {
                 throw e;
             }
         }
+    }
+
+    /** See {@link org.haarbiter.agent.engine.Engine#markLeaderContact}. Thread-safe. */
+    void markLeaderContact(Duration validity) {
+        leaderContactEndNanos = System.nanoTime() + validity.toNanos();
     }
 
     /** True if a waiting session has had {@code KILL SOFT} during the current stall. */

@@ -1,0 +1,59 @@
+package org.haarbiter.agent.engine.mysql.workarounds;
+
+import java.util.Map;
+import org.haarbiter.agent.process.TcpDelivery;
+
+/**
+ * Tracks what a primary's replicas receive while a commit waits for its ack. MariaDB does not show which connections are semi-sync. So a
+ * sync replica is known to respond only if fewer connections are silent than there are sync replicas. Not thread-safe.
+ */
+final class ReplicaTransferTracker {
+    /** Two periods of the replication heartbeat, which a responsive host acknowledges even if its server is frozen. */
+    private static final long SILENCE_MILLIS = 400;
+
+    /** More than the heartbeats between two probes, which have about 100 bytes each. */
+    private static final long MIN_TRANSFER_BYTES = 4_096;
+
+    private Map<Integer, TcpDelivery> previous = Map.of();
+    private long idleSinceMillis;
+    private boolean syncReplicaResponds;
+
+    static boolean isSilent(TcpDelivery delivery) {
+        return delivery.silenceMillis() >= SILENCE_MILLIS;
+    }
+
+    /** Forgets the previous wait. */
+    void reset() {
+        previous = Map.of();
+        idleSinceMillis = 0;
+        syncReplicaResponds = false;
+    }
+
+    /**
+     * Records a probe during a wait.
+     *
+     * @param deliveries the connections of the dump threads, by port; a missing one counts as silent
+     */
+    void update(Map<Integer, TcpDelivery> deliveries, int dumpThreads, int syncReplicas, long waitingMillis) {
+        long responsive = deliveries.values().stream()
+                .filter(delivery -> !isSilent(delivery))
+                .count();
+        syncReplicaResponds = responsive > Math.max(0, dumpThreads - syncReplicas);
+        deliveries.forEach((port, delivery) -> {
+            if (syncReplicaResponds
+                    && delivery.bytes() - previous.getOrDefault(port, delivery).bytes() >= MIN_TRANSFER_BYTES) {
+                idleSinceMillis = waitingMillis;
+            }
+        });
+        previous = deliveries;
+    }
+
+    boolean syncReplicaResponds() {
+        return syncReplicaResponds;
+    }
+
+    /** The part of the wait since data last reached a replica while a sync replica responded, in ms. */
+    long idleMillis(long waitingMillis) {
+        return waitingMillis - idleSinceMillis;
+    }
+}
