@@ -614,7 +614,7 @@ final class MemberProblemFinder {
                 || snapshot.positions().caughtUpNanos(replica.received()) > cutoffNanos) {
             return false;
         }
-        if (replica.since().receivedNanos() <= cutoffNanos) {
+        if (replica.since().receivedNanos() <= cutoffNanos && !replica.report().isReceivingLargeTransaction()) {
             return true;
         }
         // A replica that only lags receives the writes in order.

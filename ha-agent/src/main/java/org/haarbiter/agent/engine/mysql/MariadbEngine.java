@@ -308,10 +308,8 @@ public final class MariadbEngine extends SqlEngine {
                 configured ? (int) channel.number(0, "Last_SQL_Errno", 0) : 0,
                 configured ? channel.text(0, "Last_SQL_Error") : "",
                 received,
-                configured
-                        ? counters.variable("Slave_received_heartbeats") + " " + channel.text(0, "Master_Log_File")
-                                + " " + channel.text(0, "Read_Master_Log_Pos")
-                        : "",
+                configured ? counters.variable("Slave_received_heartbeats") : "",
+                configured ? channel.text(0, "Master_Log_File") + " " + channel.text(0, "Read_Master_Log_Pos") : "",
                 new ReplicaStatus.SemiSyncState(
                         settings.text(0, "REPLICA_ENABLED").equals("1"),
                         counters.variable("Rpl_semi_sync_slave_status").equals("ON"),

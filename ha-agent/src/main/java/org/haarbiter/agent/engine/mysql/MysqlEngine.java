@@ -191,6 +191,11 @@ public final class MysqlEngine extends SqlEngine {
         SemiSyncPlugins loaded = plugins;
         String sql = "SELECT c.HOST, c.PORT, s.SERVICE_STATE AS INPUT, s.COUNT_RECEIVED_HEARTBEATS,"
                 + " s.LAST_HEARTBEAT_TIMESTAMP, s.RECEIVED_TRANSACTION_SET, s.LAST_ERROR_NUMBER, s.LAST_ERROR_MESSAGE,"
+                // The receiver's bytes show its progress within a transaction, without the locks of SHOW REPLICA
+                // STATUS.
+                + " IF(s.QUEUEING_TRANSACTION='', '', (SELECT MAX(t.VARIABLE_VALUE)"
+                + " FROM performance_schema.status_by_thread t"
+                + " WHERE t.THREAD_ID=s.THREAD_ID AND t.VARIABLE_NAME='Bytes_received')) AS RECEIVED_BYTES,"
                 + " a.SERVICE_STATE AS APPLIER,"
                 + " (SELECT MAX(LAST_ERROR_NUMBER) FROM performance_schema.replication_applier_status_by_worker"
                 + " WHERE CHANNEL_NAME='') AS APPLIER_ERRNO,"
@@ -268,6 +273,7 @@ public final class MysqlEngine extends SqlEngine {
                         ? channel.text(0, "COUNT_RECEIVED_HEARTBEATS") + " "
                                 + channel.text(0, "LAST_HEARTBEAT_TIMESTAMP")
                         : "",
+                configured ? channel.text(0, "RECEIVED_BYTES") : "",
                 new ReplicaStatus.SemiSyncState(
                         settings.text(0, "REPLICA_ENABLED").equals("1"),
                         counters.variable(plugins.translate("Rpl_semi_sync_replica_status"))

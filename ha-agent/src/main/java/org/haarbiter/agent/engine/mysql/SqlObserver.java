@@ -267,6 +267,10 @@ final class SqlObserver implements AutoCloseable {
                             + status.receiverError().replaceFirst("[. ]*This was attempt \\d+/\\d+.*", "") + ").",
                     "Check that the source is running, is reachable and accepts the replication account."));
         }
+        if (lagEstimator.isReceivingLargeTransaction()) {
+            problems.add(Problem.info(
+                    ProblemCode.RECEIVING_LARGE_TRANSACTION, "The replica is receiving a large transaction.", ""));
+        }
         ProblemCollector frequentResults = configChecker.frequentResults();
         ProblemCollector slowResults = configChecker.slowResults();
         if (status != null) {

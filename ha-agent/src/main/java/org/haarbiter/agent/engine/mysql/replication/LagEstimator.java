@@ -13,11 +13,20 @@ import org.jspecify.annotations.Nullable;
 public final class LagEstimator {
     private static final int MAX_SAMPLES = 512;
 
+    /** Two heartbeat periods. Events for this long without a heartbeat or a complete transaction belong to a large transaction. */
+    private static final long MIN_TRANSFER_NANOS = 400_000_000;
+
+    /** A transfer has ended after this time without an event: the {@code replica_net_timeout} of the sample configurations. */
+    private static final long TRANSFER_TIMEOUT_MILLIS = 4_000;
+
     private record Sample(long nanos, Position received) {}
 
     private final ArrayDeque<Sample> unapplied = new ArrayDeque<>();
     private @Nullable HostPort source;
     private String lastActivity = "";
+    private long activityNanos;
+    private String lastEvent = "";
+    private boolean transferring;
 
     /** Whether commits were waiting for acks at the last probe, and since when none has been acknowledged. */
     private boolean commitsWaiting;
@@ -49,12 +58,22 @@ public final class LagEstimator {
         commitsWaiting = replication.semiSync().waitingCommits() > 0;
         ackedCommits = replication.semiSync().ackedCommits();
         HostPort currentSource = replication.source();
-        String activity = replication.activityMarker() + " " + replication.received();
-        if (currentSource == null || !currentSource.equals(source)) {
-            lastSeenNanos = null;
-        } else if (!activity.equals(lastActivity)) {
+        String activity = replication.heartbeatMarker() + " " + replication.received();
+        String event = replication.eventMarker();
+        boolean sameSource = currentSource != null && currentSource.equals(source);
+        if (!sameSource || !activity.equals(lastActivity)) {
+            lastSeenNanos = sameSource ? Long.valueOf(nowNanos) : null;
+            activityNanos = nowNanos;
+            transferring = false;
+        } else if (!event.isEmpty() && !event.equals(lastEvent)) {
             lastSeenNanos = nowNanos;
+            transferring = nowNanos - activityNanos >= MIN_TRANSFER_NANOS;
         }
+        if (replication.receiver() != ReplicaStatus.ReceiverState.RUNNING) {
+            activityNanos = nowNanos;
+            transferring = false;
+        }
+        lastEvent = event;
         source = currentSource;
         lastActivity = activity;
         Sample first = unapplied.peekFirst();
@@ -74,6 +93,11 @@ public final class LagEstimator {
                 && unapplied.size() < MAX_SAMPLES) {
             unapplied.addLast(new Sample(nowNanos, replication.received()));
         }
+    }
+
+    /** True if the last probe found the receiver making progress within one transaction, which no position shows. */
+    public boolean isReceivingLargeTransaction() {
+        return transferring && lastSeenMillis(probedNanos) < TRANSFER_TIMEOUT_MILLIS;
     }
 
     /** The time since the last contact with the source, in ms; -1 if there was none. */

@@ -15,7 +15,8 @@ import org.jspecify.annotations.Nullable;
  * @param applierRunning true if the applier thread is running
  * @param applierErrno the error that stopped the applier; 0 for none
  * @param received all received or applied transactions
- * @param activityMarker a value that changes whenever an event or heartbeat arrives from the source
+ * @param heartbeatMarker a value that changes whenever a heartbeat arrives from the source
+ * @param eventMarker a value that changes whenever an event of a transaction arrives; may be empty between transactions
  * @param semiSync the semi-sync state
  * @param connections the server's client connections
  */
@@ -28,7 +29,8 @@ public record ReplicaStatus(
         int applierErrno,
         String applierError,
         Position received,
-        String activityMarker,
+        String heartbeatMarker,
+        String eventMarker,
         SemiSyncState semiSync,
         Connections connections) {
     /**
@@ -81,7 +83,8 @@ public record ReplicaStatus(
                 applierErrno,
                 applierError,
                 received,
-                activityMarker,
+                heartbeatMarker,
+                eventMarker,
                 semiSync,
                 connections);
     }

@@ -28,7 +28,7 @@ public final class SourceErrorTracker {
      * The given status, with the receiver as connecting if the source has rejected it and nothing has arrived since.
      */
     public ReplicaStatus adjust(ReplicaStatus status) {
-        String activity = status.activityMarker() + " " + status.received();
+        String activity = status.heartbeatMarker() + " " + status.eventMarker() + " " + status.received();
         if (BINLOG_READ_ERRORS.contains(status.receiverErrno())) {
             failedSource = status.source();
             activityAtError = activity;

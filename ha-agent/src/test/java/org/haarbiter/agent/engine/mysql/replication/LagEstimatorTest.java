@@ -13,6 +13,7 @@ class LagEstimatorTest {
     private static final HostPort SOURCE_B = new HostPort("127.0.0.2", 3306);
 
     private final LagEstimator estimator = new LagEstimator();
+    private String eventMarker = "";
 
     private void probeAt(long millis, @Nullable HostPort source, String received, String applied, int heartbeats) {
         probeAt(millis, source, received, applied, heartbeats, 0, 0);
@@ -37,6 +38,7 @@ class LagEstimatorTest {
                         "",
                         position(received),
                         "beats " + heartbeats,
+                        eventMarker,
                         new ReplicaStatus.SemiSyncState(false, false, false, 0, 0, waiting, acknowledged, 0),
                         new ReplicaStatus.Connections(1, 100, 0)),
                 position(applied),
@@ -53,6 +55,21 @@ class LagEstimatorTest {
 
     private long lag(long millis) {
         return estimator.lagMillis(millis * 1_000_000);
+    }
+
+    @Test
+    void eventsWithoutHeartbeatAreLargeTransactionUntilTheyStop() {
+        probeAt(0, SOURCE_A, "0-1-1", "0-1-1", 1);
+        eventMarker = "1";
+        probeAt(500, SOURCE_A, "0-1-1", "0-1-1", 2);
+        assertThat(estimator.isReceivingLargeTransaction()).isFalse();
+        eventMarker = "2";
+        probeAt(1_000, SOURCE_A, "0-1-1", "0-1-1", 2);
+        assertThat(estimator.isReceivingLargeTransaction()).isTrue();
+        eventMarker = "";
+        probeAt(5_000, SOURCE_A, "0-1-1", "0-1-1", 2);
+        assertThat(estimator.isReceivingLargeTransaction()).isFalse();
+        assertThat(lastSeen(5_000)).isEqualTo(4_000);
     }
 
     @Test
