@@ -205,6 +205,68 @@ abstract class MariadbContract extends SqlContract {
                 .isEqualTo("1");
     }
 
+    /** The large write fills the replicas' receive windows, so that their hosts leave a window probe unanswered. */
+    @Test
+    void shortStallOfReplicasDisconnectsNobody() throws Exception {
+        startLosslessGroup(3);
+        EngineNode<SqlServer> primary = nodes.get(0);
+        execute(primary, "CREATE TABLE app.large (id SERIAL, words TEXT)");
+        primary.engine.markLeaderContact(Duration.ofHours(1));
+        try (Connection idle = Jdbc.connect(primary.server.url(TestAccount.APPLICATION))) {
+            for (int rows : List.of(1, 500)) {
+                nodes.subList(1, 3).forEach(replica -> replica.server.freeze());
+                CompletableFuture<Void> write = executeAsync(
+                        primary, "INSERT INTO app.large (words) SELECT REPEAT('x', 4000) FROM app.seq_1_to_" + rows);
+                primary.await("a stall", obs -> obs.waitingMillis() > 1_500);
+                nodes.subList(1, 3).forEach(replica -> replica.server.thaw());
+                assertThat(write).succeedsWithin(EngineNode.TIMEOUT);
+            }
+            assertThat(idle.isValid(0)).isTrue();
+        }
+    }
+
+    @Test
+    void stalledCommitIsDisconnectedBeforeQueryTimeoutAndEarlyWithoutLeader() throws Exception {
+        startLosslessGroup(2);
+        EngineNode<SqlServer> primary = nodes.get(0);
+        SqlServer replica = nodes.get(1).server;
+        replica.freeze();
+        assertDisconnectedAfter(primary, 1, 500);
+        replica.thaw();
+        awaitRow(primary, 1);
+
+        primary.engine.markLeaderContact(Duration.ofHours(1));
+        replica.freeze();
+        assertDisconnectedAfter(primary, 2, 2_600);
+    }
+
+    @Test
+    void stalledCommitIsDisconnectedEarlyIfReplicasHostIsSilent() throws Exception {
+        assumeTrue(RootPrivileges.hasNetAdmin(), "needs CAP_NET_ADMIN");
+        startLosslessGroup(2);
+        EngineNode<SqlServer> primary = nodes.get(0);
+        primary.engine.markLeaderContact(Duration.ofHours(1));
+        String port = query(
+                primary,
+                "SELECT SUBSTRING_INDEX(HOST, ':', -1) FROM information_schema.PROCESSLIST WHERE COMMAND='Binlog Dump'");
+        ServerBinaries.run(
+                "nft",
+                "add table ip silent; add chain ip silent cut { type filter hook input priority 0; };"
+                        + " add rule ip silent cut tcp dport " + port + " drop");
+        resources.add(() -> ServerBinaries.run("nft", "delete table ip silent"));
+
+        assertDisconnectedAfter(primary, 1, 500);
+    }
+
+    /** No probe follows the one that finds this wait, so the result does not depend on the machine's speed. */
+    private static void assertDisconnectedAfter(EngineNode<SqlServer> primary, int id, long waitingMillis) {
+        CompletableFuture<Void> write = executeAsync(primary, "INSERT INTO app.writes VALUES (" + id + ")");
+        Polling.await("a stall", EngineNode.TIMEOUT).until(() -> primary.probe().waitingMillis() >= waitingMillis);
+        assertThat(query(primary, "SELECT COUNT(*) FROM (" + WAITING_SESSION_SQL + " AND COMMAND='Killed') W"))
+                .isEqualTo("1");
+        assertThat(write).failsWithin(EngineNode.TIMEOUT);
+    }
+
     /** No kill ends the wait of a session that the agent has disconnected. */
     @Test
     void releaseCompletesDisconnectedCommitOnlyIfReplicaHasIt() throws Exception {
@@ -250,6 +312,45 @@ abstract class MariadbContract extends SqlContract {
         assertThat(rows(primary)).contains(1L);
         assertThat(succeeded).isEmpty();
         assertThat(localWrite.onExit().get(30, TimeUnit.SECONDS).exitValue()).isNotZero();
+    }
+
+    /** The process list does not show a queued XA COMMIT as a commit. Without the log's file, the agent cannot send an ack. */
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void releaseForBackupAcknowledgesNoXaCommitOnUnixSocket(boolean logVisible) throws Exception {
+        EngineNode<SqlServer> primary = startPrimaryWithoutReplica();
+        if (!logVisible) {
+            assumeTrue(primary.canResetConnections(), "needs SOCK_DESTROY");
+            Path log = Path.of(query(primary, "SELECT @@log_bin_basename"))
+                    .resolveSibling(query(primary, "SHOW MASTER STATUS"));
+            Files.move(log, log.resolveSibling("hidden"));
+        }
+        primary.server.executeAsRoot("SET GLOBAL binlog_commit_wait_count=2, GLOBAL binlog_commit_wait_usec=30000000");
+        startBlocked(primary, "INSERT INTO app.writes VALUES (1)", 1);
+        Process localWrite = startOnSocket(
+                primary, "XA START 'x';INSERT INTO app.writes VALUES (2);XA END 'x';XA COMMIT 'x' ONE PHASE");
+        awaitWaitingSession(primary);
+
+        Process backup = startOnSocket(primary, "BACKUP STAGE START;BACKUP STAGE BLOCK_COMMIT;BACKUP STAGE END");
+
+        primary.await("the end of the backup", obs -> !backup.isAlive());
+        assertThat(backup.exitValue()).isZero();
+        assertThat(succeeded).isEmpty();
+        assertThat(localWrite.onExit().get(30, TimeUnit.SECONDS).exitValue()).isNotZero();
+    }
+
+    /** Also without CAP_NET_ADMIN: nothing else ends the wait. */
+    @Test
+    void serverIsKilledIfDisconnectedCommitCannotBeReleasedForBackup() throws Exception {
+        EngineNode<SqlServer> primary = startPrimaryWithoutReplica();
+        primary.server.executeAsRoot("SET sql_log_bin=0", "ALTER USER repl REQUIRE X509");
+        startBlocked(primary, "INSERT INTO app.writes VALUES (1)", 1);
+        awaitDisconnectedCommit(primary);
+
+        startOnSocket(primary, "BACKUP STAGE START;BACKUP STAGE BLOCK_COMMIT");
+
+        assertThat(primary.awaitState(ServerState.DEAD).detail()).contains("repeatedly failed to send");
+        assertThat(succeeded).isEmpty();
     }
 
     private Process startOnSocket(EngineNode<SqlServer> node, String sql) throws IOException {

@@ -69,8 +69,10 @@ import org.haarbiter.common.settings.Credentials;
 import org.haarbiter.common.tls.TestCa;
 import org.haarbiter.common.tls.TlsDirectory;
 import org.haarbiter.common.tls.TlsSettings;
+import org.haarbiter.system.DelayingProxy;
 import org.haarbiter.system.RootPrivileges;
 import org.haarbiter.system.client.ScriptedSqlClient;
+import org.haarbiter.testkit.Jdbc;
 import org.haarbiter.testkit.MariadbServer;
 import org.haarbiter.testkit.MysqlServer;
 import org.haarbiter.testkit.Polling;
@@ -1777,5 +1779,50 @@ abstract class SqlContract extends EngineContract<SqlServer> {
                 "INSERT INTO app.big (b) SELECT b FROM app.big",
                 "INSERT INTO app.big (b) SELECT b FROM app.big",
                 "INSERT INTO app.big (b) SELECT b FROM app.big");
+    }
+
+    /** Runs a statement of an application, over TCP. */
+    static CompletableFuture<Void> executeAsync(EngineNode<SqlServer> node, String sql) {
+        int timeoutMillis = (int) EngineNode.TIMEOUT.toMillis();
+        String url = Jdbc.url(node.server.address(), TestAccount.APPLICATION, timeoutMillis, timeoutMillis);
+        return CompletableFuture.runAsync(() -> {
+            try (Connection session = Jdbc.connect(url);
+                    Statement statement = session.createStatement()) {
+                statement.execute(sql);
+            } catch (SQLException e) {
+                throw new IllegalStateException(e);
+            }
+        });
+    }
+
+    @Test
+    void slowTransferOfLargeTransactionSucceedsAndCountsAsContact() throws Exception {
+        startLosslessGroup(2);
+        EngineNode<SqlServer> primary = nodes.get(0);
+        EngineNode<SqlServer> replica = nodes.get(1);
+        HostPort slowLink =
+                new HostPort(addressPrefix() + 9, primary.server.address().port());
+        DelayingProxy proxy = new DelayingProxy(slowLink.host(), primary.server.address());
+        resources.add(proxy);
+        replica.engine.follow(new FollowRequest(slowLink, true), EngineNode.TIMEOUT);
+        execute(primary, "CREATE TABLE app.large (id INT PRIMARY KEY, words TEXT)");
+        primary.engine.markLeaderContact(Duration.ofHours(1));
+        // 24 MB at 3 MB/s.
+        proxy.delay(20);
+
+        CompletableFuture<Void> write = executeAsync(
+                primary,
+                "INSERT INTO app.large WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n WHERE i<800)"
+                        + " SELECT i, REPEAT('x', 30000) FROM n");
+
+        primary.await("a long wait while the replica reports the transfer", obs -> {
+            Observation receiver = replica.probe();
+            return obs.waitingMillis() > 4_000
+                    && hasProblem(receiver, ProblemCode.RECEIVING_LARGE_TRANSACTION)
+                    && receiver.sourceLastSeenMillis() < 1_000;
+        });
+        primary.await("the end of the commit", obs -> write.isDone());
+        assertThat(write).isCompleted();
+        replica.await("the end of the transfer", obs -> !hasProblem(obs, ProblemCode.RECEIVING_LARGE_TRANSACTION));
     }
 }

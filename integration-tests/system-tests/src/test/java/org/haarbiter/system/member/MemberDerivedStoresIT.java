@@ -56,6 +56,7 @@ import org.haarbiter.member.search.SearchClient;
 import org.haarbiter.member.settings.MemberSettings;
 import org.haarbiter.member.store.MigrationShards;
 import org.haarbiter.member.store.ShardStore;
+import org.haarbiter.system.DelayingProxy;
 import org.haarbiter.testkit.Checkout;
 import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.ElasticsearchCluster;

@@ -22,6 +22,7 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.member.MemberMain;
 import org.haarbiter.member.core.ShardMap;
 import org.haarbiter.member.settings.MemberSettings;
+import org.haarbiter.system.DelayingProxy;
 import org.haarbiter.system.SharedResources;
 import org.haarbiter.testkit.Checkout;
 import org.haarbiter.testkit.ChildProcess;

@@ -1,4 +1,4 @@
-package org.haarbiter.system.member;
+package org.haarbiter.system;
 
 import java.io.IOException;
 import java.net.InetAddress;
@@ -12,7 +12,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** A TCP proxy that makes a server slow or unreachable. Thread-safe. */
-final class DelayingProxy implements AutoCloseable {
+public final class DelayingProxy implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(DelayingProxy.class);
 
     private final ServerSocket listener;
@@ -20,7 +20,7 @@ final class DelayingProxy implements AutoCloseable {
     private volatile boolean down;
 
     /** Listens on the server's port at another address. */
-    DelayingProxy(String host, HostPort server) throws IOException {
+    public DelayingProxy(String host, HostPort server) throws IOException {
         listener = new ServerSocket(server.port(), 100, InetAddress.getByName(host));
         spawn(() -> {
             while (true) {
@@ -60,17 +60,17 @@ final class DelayingProxy implements AutoCloseable {
         return to;
     }
 
-    /** Delays each response. */
-    void delay(int millis) {
+    /** Delays each response, and each 64 KiB of a long one. */
+    public void delay(int millis) {
         delayMillis = millis;
     }
 
     /** Closes each connection as soon as it carries data. */
-    void disconnect() {
+    public void disconnect() {
         down = true;
     }
 
-    void restore() {
+    public void restore() {
         delayMillis = 0;
         down = false;
     }
