@@ -266,14 +266,16 @@ final class MembershipRules {
     private static boolean othersCover(GroupSnapshot snapshot, String name, ReceivedReport lastReport) {
         Group group = snapshot.adopted();
         HighWaterMarks.Mark mark = lastReport.data().missedMark();
-        // A process that may have started from restored data does not show what earlier processes acknowledged.
-        long startedNanos = lastReport.since().stateNanos();
+        // After a restore or a power loss, the position does not show everything that the member has acknowledged.
+        boolean showsItsAcks =
+                lastReport.data().startVerified() && (lastReport.data().isComplete() || !group.isLosslessByAcks());
+        long dataNanos = lastReport.since().dataNanos();
         return !lastReport.mayBeClone(group)
                 && mayStopCounting(
                         snapshot,
                         name,
-                        other -> (lastReport.data().startVerified()
-                                        || snapshot.barrierSince(startedNanos).isReachedBy(other))
+                        other -> (showsItsAcks
+                                        || snapshot.barrierSince(dataNanos).isReachedBy(other))
                                 && (mark == null || other.received().covers(group.committedPart(mark.received())))
                                 && other.received().covers(group.committedPart(lastReport.received())),
                         live -> snapshot.reportedInCurrentTerm(live)
