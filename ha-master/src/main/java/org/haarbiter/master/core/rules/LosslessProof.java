@@ -2,7 +2,6 @@ package org.haarbiter.master.core.rules;
 
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.position.Position;
@@ -266,16 +265,12 @@ final class LosslessProof {
                 || mayHaveLostCommits(group, primary)) {
             return false;
         }
-        List<ReceivedReport> sealed = group.syncSet().stream()
+        long witnesses = group.syncSet().stream()
                 .filter(replica -> hasOwnData(snapshot, replica))
                 .map(replica -> snapshot.sealedReport(replica.name()))
-                .filter(Objects::nonNull)
-                .toList();
-        return sealed.stream()
-                        .filter(replica -> !replica.data().lostAppliedTransactions()
-                                && !RestoreCheck.mayBeRestored(snapshot, replica, sealed))
-                        .count()
-                >= group.requiredSeals();
+                .filter(replica -> replica != null && !replica.data().lostAppliedTransactions())
+                .count();
+        return witnesses >= group.requiredSeals();
     }
 
     /** MariaDB's crash recovery removes waiting commits, so a position that has gone back is no evidence there. */
