@@ -161,9 +161,9 @@ final class CandidateSelector {
     }
 
     /**
-     * Prefers the last writer to candidates that cannot write yet, with the proofs of the later steps. Sealed replicas keep applying, so waiting
-     * for that member delays no write, whereas selecting a replica costs it an epoch and often a restart. The wait is limited, because another
-     * failure could undo the lossless proof before it is logged.
+     * Prefers the last writer to candidates that cannot write yet, with the proofs of the later steps. Sealed replicas keep applying meanwhile,
+     * whereas selecting one costs that member an epoch and often a restart. An unreachable member is awaited for only one lease: another failure
+     * could undo the lossless proof before it is logged, and only a promotion disconnects the readers that block an applier.
      */
     private static @Nullable Verdict preferLastWriter(Selection selection) {
         GroupSnapshot snapshot = selection.snapshot();
@@ -178,6 +178,12 @@ final class CandidateSelector {
                 : group.history().writerHistory().lastWritable();
         ReceivedReport running = snapshot.runningReport(writer);
         boolean isPrimary = writer.equals(group.primary());
+        boolean preferable = running == null
+                ? snapshot.phaseNanos() < Nanos.ofMillis(snapshot.settings().leaseMillis())
+                : running.report().checks().blockers().isEmpty();
+        if (!preferable || (isPrimary && trigger == Trigger.CANDIDATE_LOST)) {
+            return null;
+        }
         Verdict verdict = isPrimary ? SelectionByAcks.oldPrimary(selection) : returnedMember(selection);
         if (verdict != null) {
             return verdict;

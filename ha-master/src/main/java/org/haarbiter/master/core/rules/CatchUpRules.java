@@ -12,9 +12,11 @@ import org.haarbiter.master.core.rules.Verdict.Block;
 import org.haarbiter.master.core.rules.Verdict.Fire;
 import org.haarbiter.master.core.rules.Verdict.Skip;
 import org.haarbiter.master.core.state.Detection;
+import org.haarbiter.master.core.state.Evacuation;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.Phase;
+import org.haarbiter.master.core.state.SiteState;
 import org.haarbiter.master.core.state.SwitchEntries.PreparationAborted;
 import org.haarbiter.master.core.state.SwitchEntries.SwitchStarted;
 import org.jspecify.annotations.Nullable;
@@ -118,7 +120,7 @@ final class CatchUpRules {
     }
 
     /**
-     * Why the switchover stops waiting for its candidate after the drain timeout; null if it continues. A preparation holds a switch slot and
+     * Why the switchover stops waiting for its candidate after the drain timeout; null if it continues. A preparation counts towards an evacuation's parallelism and
      * suspends the rules that repair a steady group, so it yields as soon as either is needed.
      */
     private static @Nullable String endOfWaitReason(
@@ -144,7 +146,12 @@ final class CatchUpRules {
         if (preparing.repointedReplica() != null || Readiness.of(snapshot).spareReplicas() < 0) {
             return "too few replicas protect the primary meanwhile";
         }
-        return snapshot.queuedSwitches() > 0 ? "other groups are waiting to switch" : null;
+        boolean siteMoves = snapshot.state().sites().values().stream()
+                .map(SiteState::evacuation)
+                .anyMatch(evacuation -> evacuation != null
+                        && (evacuation.stage() == Evacuation.Stage.EVACUATING
+                                || evacuation.stage() == Evacuation.Stage.FAILING_BACK));
+        return siteMoves ? "it would hold up the evacuation or failback of a site" : null;
     }
 
     private static boolean replicatesFrom(GroupSnapshot snapshot, String replica, Member source) {
