@@ -1,5 +1,6 @@
 package org.haarbiter.agent.engine.mysql.workarounds;
 
+import java.util.HashMap;
 import java.util.Map;
 import org.haarbiter.agent.process.TcpDelivery;
 
@@ -15,6 +16,7 @@ final class ReplicaTransferTracker {
     private static final long MIN_TRANSFER_BYTES = 4_096;
 
     private Map<Integer, TcpDelivery> previous = Map.of();
+    private final Map<Integer, Long> initialBytes = new HashMap<>();
     private long idleSinceMillis;
     private boolean syncReplicaResponds;
 
@@ -25,6 +27,7 @@ final class ReplicaTransferTracker {
     /** Forgets the previous wait. */
     void reset() {
         previous = Map.of();
+        initialBytes.clear();
         idleSinceMillis = 0;
         syncReplicaResponds = false;
     }
@@ -33,19 +36,30 @@ final class ReplicaTransferTracker {
      * Records a probe during a wait.
      *
      * @param deliveries the connections of the dump threads, by port; a missing one counts as silent
+     * @param pendingBytes an upper bound for the size of the waiting commits
      */
-    void update(Map<Integer, TcpDelivery> deliveries, int dumpThreads, int syncReplicas, long waitingMillis) {
+    void update(
+            Map<Integer, TcpDelivery> deliveries,
+            int dumpThreads,
+            int syncReplicas,
+            long pendingBytes,
+            long waitingMillis) {
         long responsive = deliveries.values().stream()
                 .filter(delivery -> !isSilent(delivery))
                 .count();
         syncReplicaResponds = responsive > Math.max(0, dumpThreads - syncReplicas);
         deliveries.forEach((port, delivery) -> {
+            // A connection that has received far more than the commits is reading old logs, and may never send an ack.
+            long transferred = delivery.bytes() - initialBytes.computeIfAbsent(port, unused -> delivery.bytes());
+            boolean mayEndWait = dumpThreads <= syncReplicas || transferred <= 2 * pendingBytes;
             if (syncReplicaResponds
+                    && mayEndWait
                     && delivery.bytes() - previous.getOrDefault(port, delivery).bytes() >= MIN_TRANSFER_BYTES) {
                 idleSinceMillis = waitingMillis;
             }
         });
         previous = deliveries;
+        initialBytes.keySet().retainAll(deliveries.keySet());
     }
 
     boolean syncReplicaResponds() {

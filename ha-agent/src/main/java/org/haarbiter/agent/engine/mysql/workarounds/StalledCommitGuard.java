@@ -65,7 +65,7 @@ final class StalledCommitGuard {
     private static final long BYTES_PER_MILLI = 12_500;
 
     private static final String WAITING_SESSION_SQL =
-            "SELECT ID, HOST, COMMAND FROM information_schema.PROCESSLIST WHERE STATE LIKE 'Waiting for semi-sync ACK%'";
+            "SELECT ID, HOST, COMMAND, ROUND(TIME_MS) AS AGE FROM information_schema.PROCESSLIST WHERE STATE LIKE 'Waiting for semi-sync ACK%'";
 
     private static final String IDLE_SESSIONS_SQL =
             "SELECT ID, USER FROM information_schema.PROCESSLIST WHERE COMMAND='Sleep' AND HOST LIKE '%:%'";
@@ -148,6 +148,7 @@ final class StalledCommitGuard {
                     connectionReset.deliveries(Set.copyOf(ports)),
                     ports.size(),
                     semiSync.syncReplicas(),
+                    semiSync.loggedBytes() - ackedBytes,
                     waitingMillis);
         }
         long stallMillis = now - afterPauseUntilNanos < 0 ? STALL_AFTER_PAUSE_MILLIS : STALL_MILLIS;
@@ -157,7 +158,11 @@ final class StalledCommitGuard {
             // A fence, a backup's release or an earlier agent may have killed it.
             killedWaiter |= !waiting.isEmpty() && waiting.text(0, 2).equals("Killed");
             boolean healthy = transfers.syncReplicaResponds() && System.nanoTime() - leaderContactEndNanos < 0;
-            if (transfers.idleMillis(waitingMillis) >= (healthy ? healthyStallMillis : stallMillis)) {
+            // The timeout counts from the start of the statement. One that has outlasted it has a longer timeout, or
+            // none.
+            long ageMillis = waiting.isEmpty() ? 0 : waiting.number(0, "AGE", 0);
+            boolean timeoutIsNear = ageMillis >= healthyStallMillis && ageMillis < QUERY_TIMEOUT_MILLIS;
+            if (transfers.idleMillis(waitingMillis) >= (healthy && !timeoutIsNear ? healthyStallMillis : stallMillis)) {
                 disconnectWaitingSession(waiting, connection, server, waitingMillis, deadline);
             }
         }

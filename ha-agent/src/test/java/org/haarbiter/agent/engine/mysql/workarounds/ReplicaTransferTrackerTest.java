@@ -11,7 +11,7 @@ class ReplicaTransferTrackerTest {
 
     private void probeWithOneSilentReplica(long bytes, int syncReplicas, long waitingMillis) {
         tracker.update(
-                Map.of(1, new TcpDelivery(bytes, 0), 2, new TcpDelivery(0, 500)), 2, syncReplicas, waitingMillis);
+                Map.of(1, new TcpDelivery(bytes, 0), 2, new TcpDelivery(0, 500)), 2, syncReplicas, 0, waitingMillis);
     }
 
     @Test
@@ -32,8 +32,21 @@ class ReplicaTransferTrackerTest {
     }
 
     @Test
+    void readerOfOldLogsCannotProlongTheWaitForever() {
+        for (int probe = 1; probe <= 10; probe++) {
+            tracker.update(
+                    Map.of(1, new TcpDelivery(probe * 50_000L, 0), 2, new TcpDelivery(0, 0)),
+                    2,
+                    1,
+                    50_000,
+                    probe * 100L);
+        }
+        assertThat(tracker.idleMillis(1_000)).isEqualTo(700);
+    }
+
+    @Test
     void unknownConnectionsCountAsSilent() {
-        tracker.update(Map.of(), 1, 2, 500);
+        tracker.update(Map.of(), 1, 2, 0, 500);
         assertThat(tracker.syncReplicaResponds()).isFalse();
     }
 }
