@@ -30,7 +30,7 @@ public final class MariadbEligibilityChecks {
 
     private static final String DYNAMIC_VARIABLES_SQL =
             "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('read_only','binlog_format','tx_read_only',"
-                    + "'log_bin','log_slave_updates','wsrep_on','wsrep_provider',"
+                    + "'log_bin','log_slave_updates','wsrep_on','wsrep_provider','gtid_slave_pos','slave_parallel_threads','slave_parallel_mode',"
                     + "'slave_exec_mode','replicate_events_marked_for_skip','"
                     + String.join("','", FILTERS) + "')";
 
@@ -65,6 +65,16 @@ public final class MariadbEligibilityChecks {
                             "binlog_format is " + format
                                     + " (must be ROW). The data on the replicas of such a primary can diverge.",
                             "Run SET GLOBAL binlog_format=ROW, then reconnect the clients."));
+        }
+        if (hasSource
+                && variables.number("slave_parallel_threads", 0) > 0
+                && !variables.variable("slave_parallel_mode").matches("none|minimal")
+                && variables.variable("gtid_slave_pos").contains(",")) {
+            // The agent resumes a relay log at one file position, and such an applier has one for each domain.
+            found.addProblem(Problem.warning(
+                    ProblemCode.UNSAFE_SERVER_SETTING,
+                    "The parallel applier commits several GTID domains out of order. After a stop or a crash, a failover may be unable to apply the relay log.",
+                    ProblemCollector.configRemedy("slave_parallel_mode=minimal")));
         }
         MysqlEligibilityChecks.checkClusterMode(variables, found);
         MysqlEligibilityChecks.checkExecMode(variables, "slave_exec_mode", found);
