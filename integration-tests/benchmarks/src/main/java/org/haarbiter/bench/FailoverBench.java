@@ -276,6 +276,9 @@ public final class FailoverBench implements Callable<Integer> {
             cluster.api().awaitRecovered(TestCluster.GROUP, members(), START_TIMEOUT);
             cluster.api().awaitStable();
             workload.run(cluster, series);
+        } catch (IOException | SQLException | RuntimeException e) {
+            Demo.finish(1, workDir);
+            throw e;
         }
         // Delete after each run, or the data files would fill a tmpfs work directory.
         WorkDirectories.delete(workDir);
