@@ -40,6 +40,12 @@ final class DataCompleteness {
      */
     private boolean mayHaveWritten;
 
+    /**
+     * The received position when the relay log came into doubt; empty once that is applied. A server does not fetch again what it
+     * counts as received, so only its applier shows that those transactions are readable.
+     */
+    private String unverifiedPosition = "";
+
     private boolean sourceChecked;
 
     /** See {@link #startConfirmed}. */
@@ -213,6 +219,9 @@ final class DataCompleteness {
         if (hasNewRelayLog(current)) {
             onNewRelayLog(current);
         }
+        if (!unverifiedPosition.isEmpty() && current.fullResponse()) {
+            updateUnverified(current);
+        }
         if (goal != null) {
             String barrier =
                     goalIsCurrent && goal.target() instanceof RoleGoal.Replica replica ? replica.barrier() : null;
@@ -222,8 +231,9 @@ final class DataCompleteness {
             updateCaughtUp(current, goal);
             updateRelayLogIntact(current, goal);
             // A seal applies the relay log of an applier that an operator has stopped.
-            complete |=
-                    atBarrier && (current.applying() || current.stoppedThreads().hasApplier());
+            complete |= atBarrier
+                    && unverifiedPosition.isEmpty()
+                    && (current.applying() || current.stoppedThreads().hasApplier());
         }
         mustCatchUp &= !complete;
         followedIncomplete &= !complete;
@@ -246,7 +256,18 @@ final class DataCompleteness {
         if (!primary && !firstSight) {
             complete = false;
             mustCatchUp = true;
+            unverifiedPosition = current.received();
             recoverable = false;
+        }
+    }
+
+    private void updateUnverified(Observation current) {
+        if (!covers(current.received(), unverifiedPosition)) {
+            unverifiedPosition = current.received();
+        }
+        // A delayed replica is never in the sync set.
+        if (covers(current.applied(), unverifiedPosition) || current.checks().delayed()) {
+            unverifiedPosition = "";
         }
     }
 

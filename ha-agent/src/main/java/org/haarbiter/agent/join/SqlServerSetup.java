@@ -43,7 +43,7 @@ final class SqlServerSetup implements ServerSetup {
         this.admin = admin;
         this.dialect = SqlDialect.ofVersion(admin.serverVersion());
         this.variables = query(
-                "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('version', 'port', 'datadir', 'basedir', 'log_bin_basename')");
+                "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('version', 'port', 'datadir', 'basedir', 'log_bin_basename', 'relay_log_basename')");
         String rejection = dialect.versionRejection(variables.variable("version"));
         if (rejection != null) {
             throw new JoinException(rejection);
@@ -213,13 +213,15 @@ final class SqlServerSetup implements ServerSetup {
         if (socket.startsWith("/tmp") || socket.startsWith("/var/tmp")) {
             lines.addAll(List.of("PrivateTmp=no", "ReadWritePaths=/tmp"));
         }
-        // The agent truncates a crashed MySQL primary's binary log. The server must not be able to add lines to the
-        // unit.
-        String logs = variables.variable("log_bin_basename").replaceFirst("/[^/]*$", "");
-        if (dialect == SqlDialect.MYSQL
-                && logs.matches("/[\\w./-]+")
-                && !Path.of(logs).startsWith(dataDirectory())) {
-            lines.add("ReadWritePaths=-" + logs);
+        // After a crash, the agent truncates a relay log, and a MySQL primary's binary log.
+        for (String name : dialect == SqlDialect.MYSQL
+                ? List.of("log_bin_basename", "relay_log_basename")
+                : List.of("relay_log_basename")) {
+            String logs = variables.variable(name).replaceFirst("/[^/]*$", "");
+            // The server must not be able to add lines to the unit.
+            if (logs.matches("/[\\w./-]+") && !Path.of(logs).startsWith(dataDirectory())) {
+                lines.add("ReadWritePaths=-" + logs);
+            }
         }
         return lines;
     }

@@ -129,8 +129,6 @@ public final class MysqlEngine extends SqlEngine {
 
     /** True once this process's relay log was discarded. If it is unreadable again, the cause is not a crash, and an operator must see it. */
     private volatile boolean relayLogDiscarded;
-    /** True once the agent has tried to start the receiver of this process, which may have sent acks since. */
-    private volatile boolean hasFollowed;
 
     private volatile SemiSyncPlugins plugins = SemiSyncPlugins.UNKNOWN;
 
@@ -296,7 +294,6 @@ public final class MysqlEngine extends SqlEngine {
     public void onAttach(ReconnectingMysqlConnection connection, ServerProcess server, long deadline)
             throws MysqlException {
         relayLogDiscarded = false;
-        hasFollowed = false;
         refreshMetadata(connection, server, deadline);
     }
 
@@ -500,7 +497,7 @@ public final class MysqlEngine extends SqlEngine {
         } catch (MysqlException e) {
             if (UNREADABLE_RELAY_LOG.contains(e.code())) {
                 // The files stay until a primary can replace them, and the server's seal proves nothing.
-                relayLog.onUnreadable(deadline);
+                relayLog.distrust(deadline);
             } else if (!isNotReplicaError(e)) {
                 throw commands.failure("starting the applier thread", e);
             }
@@ -787,20 +784,13 @@ public final class MysqlEngine extends SqlEngine {
         }
         evictor.awaitPendingStatement(operation, deadline);
         ReplicaStatus status = setReadOnly(operation, deadline);
-        // As relay_log_recovery would, because the server can count a lost transaction as received, and never fetch it.
-        // The source may have purged what a delayed replica has not applied.
-        boolean refetches = relayLog.mayHaveGaps()
-                && !hasFollowed
-                && status.source() != null
-                && !isReceiving(status)
-                && !MysqlDelay.isDelayed(commands, deadline);
-        if (!request.sourceHasAll() || !(refetches || needsNewRelayLog(status.applierErrno()))) {
+        if (!needsNewRelayLog(status.applierErrno()) || !canRefetch(request, deadline)) {
             try {
                 startReplication(request, status, operation, deadline);
                 return;
             } catch (EngineException e) {
-                if (!request.sourceHasAll()
-                        || !(e.getCause() instanceof MysqlException cause && needsNewRelayLog(cause.code()))) {
+                if (!(e.getCause() instanceof MysqlException cause && needsNewRelayLog(cause.code()))
+                        || !canRefetch(request, deadline)) {
                     throw e;
                 }
             }
@@ -813,27 +803,32 @@ public final class MysqlEngine extends SqlEngine {
                 deadline);
     }
 
+    /** The goal may rest on the last report of a primary that has lost its power too, so the source must also accept a login now. */
+    private boolean canRefetch(FollowRequest request, long deadline) {
+        return request.sourceHasAll()
+                && checkConnectivity(request.source(), Duration.ofNanos((deadline - System.nanoTime()) / 2)) == null;
+    }
+
     private boolean needsNewRelayLog(int error) {
         return UNREADABLE_RELAY_LOG.contains(error) && !relayLogDiscarded;
     }
 
-    /** Deletes a relay log that cannot be relied on. The source sends its transactions again. */
+    /** Deletes a relay log that a crash has damaged. The source sends its transactions again. */
     private void discardRelayLog(ReplicaStatus status, long deadline) throws EngineException {
-        String operation = "discarding the relay log, which a crash may have damaged";
+        String operation = "discarding the unreadable relay log";
         commands.run(operation, STOP_REPLICA, deadline);
         if (isReceiving(status)) {
             // The leader issues a new barrier when it sees the position go back, so it must first see the last ack.
             throw new EngineException(operation + ": the final position is not reported yet");
         }
         LOG.warn(operation);
-        relayLog.onUnreadable(deadline);
+        relayLog.distrust(deadline);
         commands.run(operation, "RESET REPLICA" + DEFAULT_CHANNEL, deadline);
         relayLogDiscarded = true;
     }
 
     private void startReplication(FollowRequest request, ReplicaStatus status, String operation, long deadline)
             throws EngineException {
-        hasFollowed = true;
         String semiSyncSql = plugins.replicaLoaded() && !status.matchesAcks(request.sendsAcks())
                 ? plugins.translate("SET GLOBAL rpl_semi_sync_replica_enabled=") + (request.sendsAcks() ? 1 : 0) + ";"
                 : "";

@@ -444,15 +444,20 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
         }
         // First, because it resolves commits that wait for an ack, which also keep the external channel from stopping.
         Observation sealed = sealGroupChannel(timeout);
-        if (serverProbe.isVersionSupported()) {
-            flushUnapplied(sealed, deadline);
+        if (serverProbe.isVersionSupported() && !flushUnapplied(sealed, deadline)) {
+            relayLog.distrust(deadline);
+            sealed = null;
         }
         // A position that was read while the channel existed is not final.
         return removeExternalChannel(deadline) || !serverProbe.isVersionSupported() ? null : sealed;
     }
 
-    /** The leader may make a sealed position the group's minimum, so it must survive a power loss. What is applied already does. */
-    private void flushUnapplied(@Nullable Observation sealed, long deadline) throws EngineException {
+    /**
+     * The leader may make a sealed position the group's minimum, so it must survive a power loss. What is applied already does.
+     *
+     * @return false if neither a flush nor the applier can achieve that. The seal must still succeed, because a rebuild needs it
+     */
+    private boolean flushUnapplied(@Nullable Observation sealed, long deadline) throws EngineException {
         ReplicationProtocol protocol = capabilities().protocol();
         boolean applied;
         if (sealed != null) {
@@ -463,8 +468,18 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
                     .applied()
                     .covers(observer.updateReplication(results, 0).received());
         }
-        if (!applied) {
-            relayLog.flush(deadline);
+        try {
+            if (!applied) {
+                relayLog.flush(deadline);
+            }
+            return true;
+        } catch (EngineException e) {
+            if (observer.queryReplication(e.getMessage() + "; checking the applier", deadline)
+                    .isApplying()) {
+                throw e;
+            }
+            LOG.warn("the seal proves nothing: {}", e.getMessage());
+            return false;
         }
     }
 

@@ -198,6 +198,7 @@ final class SqlObserver implements AutoCloseable {
             status = sourceErrors.adjust(status);
             lastStatus = status;
             statusFresh = true;
+            relayLog.setReceiving(status.receiver() == ReplicaStatus.ReceiverState.RUNNING);
             deadlockDetector.onStatus(probe);
             lagEstimator.update(status, probe.applied(), System.nanoTime());
             if (probe.writable()) {

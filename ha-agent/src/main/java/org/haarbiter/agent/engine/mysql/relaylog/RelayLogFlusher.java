@@ -43,6 +43,7 @@ public final class RelayLogFlusher implements AutoCloseable {
 
     private volatile RelayLogGeneration stored = RelayLogGeneration.UNKNOWN;
     private volatile @Nullable Problem problem;
+    private volatile boolean receiving;
     /** Stands for a cache that has no {@link PageCacheId}, for as long as this agent uses its directory without an error. */
     private volatile String watchedCache = newId();
 
@@ -52,7 +53,6 @@ public final class RelayLogFlusher implements AutoCloseable {
     private volatile boolean serverSyncs;
     private volatile boolean mayBeTorn;
     private volatile boolean cacheLost;
-    private volatile boolean mayHaveGaps;
 
     /** Reads the state file, and starts the thread. Nothing is flushed until {@code adopted} is true. */
     public RelayLogFlusher(Path dataDirectory, Path stateDirectory, BooleanSupplier adopted) {
@@ -91,7 +91,6 @@ public final class RelayLogFlusher implements AutoCloseable {
             }
             mayBeTorn = !current.instance().isEmpty() && !current.instance().equals(instance);
             cacheLost = !current.cache().equals(next.cache());
-            mayHaveGaps = mayBeTorn && cacheLost && !current.synced();
             files = found;
             current = next;
         } else if (current.synced() && !serverSyncs) {
@@ -116,9 +115,9 @@ public final class RelayLogFlusher implements AutoCloseable {
         return current.id();
     }
 
-    /** True if unflushed pages may have been lost just before the current server process. */
-    public boolean mayHaveGaps() {
-        return mayHaveGaps;
+    /** Records whether the receiver runs, in which case there must be a relay log. */
+    public void setReceiving(boolean running) {
+        receiving = running;
     }
 
     /** Why the last flush in the background has failed; null if it has not. */
@@ -147,24 +146,16 @@ public final class RelayLogFlusher implements AutoCloseable {
      */
     public void flush(long deadline) throws EngineException {
         if (!current.synced()) {
-            await(
-                    "flushing the relay log",
-                    () -> {
-                        RelayLogFiles attached = Objects.requireNonNull(files);
-                        if (!flushFiles(attached)) {
-                            throw new IOException("the agent finds none in " + attached.directory());
-                        }
-                    },
-                    deadline);
+            await("flushing the relay log", () -> flushFiles(Objects.requireNonNull(files), true), deadline);
         }
     }
 
     /**
-     * Begins a new generation, because the server cannot use its relay log.
+     * Begins a new generation, because the relay log cannot be read or flushed.
      *
      * @throws EngineException if that cannot be stored before the deadline
      */
-    public void onUnreadable(long deadline) throws EngineException {
+    public void distrust(long deadline) throws EngineException {
         beginGeneration();
         await("updating " + stateFile, this::store, deadline);
     }
@@ -235,7 +226,7 @@ public final class RelayLogFlusher implements AutoCloseable {
             return;
         }
         try {
-            flushFiles(attached);
+            flushFiles(attached, receiving);
             problem = null;
         } catch (IOException e) {
             problem = Problem.warning(
@@ -246,20 +237,23 @@ public final class RelayLogFlusher implements AutoCloseable {
         }
     }
 
-    private boolean flushFiles(RelayLogFiles attached) throws IOException {
+    private void flushFiles(RelayLogFiles attached, boolean required) throws IOException {
         boolean syncedBefore = serverSyncs;
+        boolean found;
         try {
-            boolean found = attached.flush();
+            found = attached.flush();
             synchronized (this) {
                 current = current.withSynced(serverSyncs && (syncedBefore || current.synced()));
             }
-            return found;
         } catch (IOException e) {
             watchedCache = newId();
             if (e instanceof RelayLogFiles.FlushException && !current.synced()) {
                 beginGeneration();
             }
             throw e;
+        }
+        if (!found && required) {
+            throw new IOException("the agent finds none in " + attached.directory());
         }
     }
 

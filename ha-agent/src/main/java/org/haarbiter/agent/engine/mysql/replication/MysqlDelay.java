@@ -29,13 +29,6 @@ public final class MysqlDelay {
         return configuration.isEmpty() ? 0 : configuration.number(0, "DESIRED_DELAY", 0);
     }
 
-    /** True for a delayed replica. */
-    public static boolean isDelayed(CommandRunner commands, long deadline) throws EngineException {
-        return delaySeconds(commands.run("reading the replication delay", DELAY_SQL, deadline)
-                        .get(0))
-                > 0;
-    }
-
     /**
      * Removes the delay from a server that must apply its relay log; does nothing if there is no delay.
      *
