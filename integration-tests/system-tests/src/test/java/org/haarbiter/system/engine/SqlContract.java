@@ -1311,8 +1311,9 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         startLosslessGroup(2);
         EngineNode<SqlServer> primary = nodes.get(0);
         EngineNode<SqlServer> replica = nodes.get(1);
+        long id = 0;
         for (RelayLogDamage damage : RelayLogDamage.values()) {
-            long id = 10L * (damage.ordinal() + 1);
+            id += 10;
             primary.write(id);
             awaitRow(replica, id);
             replica.server.executeAsRoot("STOP REPLICA SQL_THREAD");
