@@ -236,8 +236,20 @@ final class LosslessProof {
         return (covering.isEmpty() ? withAllAcknowledgedWrites(snapshot, all) : covering)
                 .stream()
                         .filter(lastReport -> coversLostWrites(group, lastReport.received(), all)
+                                && coversAbsentReplicas(snapshot, lastReport.received())
                                 && lastReport.received().covers(group.parsedMinPosition()))
                         .toList();
+    }
+
+    /** True if the position has the writes that the replicas which are not back were last seen to apply. */
+    private static boolean coversAbsentReplicas(GroupSnapshot snapshot, Position position) {
+        Group group = snapshot.adopted();
+        return group.replicas().stream()
+                .filter(replica -> hasOwnData(snapshot, replica) && snapshot.sealedReport(replica.name()) == null)
+                .map(replica -> snapshot.reportOf(replica.name()))
+                .allMatch(last -> last == null
+                        || last.report().protocol() != group.protocol()
+                        || position.covers(group.acknowledgedPart(last.applied())));
     }
 
     /** True if {@link #mostAdvancedOfAll} leaves no member out. */
