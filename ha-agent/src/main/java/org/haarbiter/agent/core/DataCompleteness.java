@@ -46,6 +46,9 @@ final class DataCompleteness {
      */
     private String unverifiedPosition = "";
 
+    /** True if the server has reached a barrier, and is complete once it has applied {@link #unverifiedPosition}. */
+    private boolean barrierReached;
+
     private boolean sourceChecked;
 
     /** See {@link #startConfirmed}. */
@@ -145,6 +148,7 @@ final class DataCompleteness {
             return false;
         }
         boolean lost = !covers(current.received(), before.received());
+        barrierReached &= !lost;
         if (!missingPosition.isEmpty() && recoverable && covers(current.received(), missingPosition)) {
             complete = true;
             missingPosition = "";
@@ -169,6 +173,7 @@ final class DataCompleteness {
         mustCatchUp |= followedIncomplete || !missingPosition.isEmpty();
         missingPosition = "";
         relayLogIntact = false;
+        barrierReached = false;
         mayHaveWritten = false;
     }
 
@@ -231,10 +236,11 @@ final class DataCompleteness {
             updateCaughtUp(current, goal);
             updateRelayLogIntact(current, goal);
             // A seal applies the relay log of an applier that an operator has stopped.
-            complete |= atBarrier
-                    && unverifiedPosition.isEmpty()
-                    && (current.applying() || current.stoppedThreads().hasApplier());
+            barrierReached |=
+                    atBarrier && (current.applying() || current.stoppedThreads().hasApplier());
         }
+        complete |= barrierReached && unverifiedPosition.isEmpty();
+        barrierReached &= !complete;
         mustCatchUp &= !complete;
         followedIncomplete &= !complete;
         missingPosition = complete ? "" : missingPosition;
@@ -256,6 +262,7 @@ final class DataCompleteness {
         if (!primary && !firstSight) {
             complete = false;
             mustCatchUp = true;
+            barrierReached = false;
             unverifiedPosition = current.received();
             recoverable = false;
         }
