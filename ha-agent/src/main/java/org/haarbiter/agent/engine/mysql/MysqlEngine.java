@@ -803,10 +803,25 @@ public final class MysqlEngine extends SqlEngine {
                 deadline);
     }
 
-    /** The goal may rest on the last report of a primary that has lost its power too, so the source must also accept a login now. */
+    /** The goal may rest on the last report of a primary that has lost its power too, so the source must show that it is writable now. */
     private boolean canRefetch(FollowRequest request, long deadline) {
-        return request.sourceHasAll()
-                && checkConnectivity(request.source(), Duration.ofNanos((deadline - System.nanoTime()) / 2)) == null;
+        if (!request.sourceHasAll()) {
+            return false;
+        }
+        long halfDeadline = System.nanoTime() + (deadline - System.nanoTime()) / 2;
+        try (MysqlConnection source =
+                local.openRemoteSession(request.source(), settings().replication(), halfDeadline)) {
+            return source.run("SELECT @@global.read_only", halfDeadline)
+                    .get(0)
+                    .text(0, 0)
+                    .equals("0");
+        } catch (IOException | MysqlException e) {
+            LOG.warn(
+                    "keeping the unreadable relay log, because {} is unavailable: {}",
+                    request.source(),
+                    ErrorText.of(e));
+            return false;
+        }
     }
 
     private boolean needsNewRelayLog(int error) {
