@@ -87,7 +87,8 @@ class HactlTest {
         assertThat(result.out())
                 .startsWith("PROBLEMS\n  warning MASTER_UNREACHABLE m3: ")
                 .contains("127.0.0.3:7100 is unreachable from m1");
-        assertThat(result.out()).containsPattern("orders +mysql +ok +db-1 +127.0.1.1:3306 +1 +3/3 +0 ms +250 ms +current");
+        assertThat(result.out())
+                .containsPattern("orders +mysql +ok +db-1 +127.0.1.1:3306 +1 +3/3 +0 ms +250 ms +current");
         assertThat(result.out()).doesNotContain("\u001b");
     }
 
