@@ -1077,7 +1077,9 @@ public final class MariadbEngine extends SqlEngine {
             return;
         }
         try {
-            if (results.get(0).text(0, 1).equals("Killed")) {
+            // A parallel applier does not stop when its worker is killed, so it could not be restarted either.
+            String command = results.get(0).text(0, 1);
+            if (command.equals("Killed") || (command.equals("Slave_worker") && end != null)) {
                 stallResolver.agentReplica().acknowledge(end, commands.connection(), local.process(), deadline);
                 return;
             }

@@ -1228,21 +1228,23 @@ abstract class MariadbContract extends SqlContract {
         assertThat(newAgent.probe().serverId()).isNotIn(configuredId, newId);
     }
 
-    @Test
-    void releaseOfAppliersCommitKeepsItsChannelRunning() throws Exception {
+    @ParameterizedTest
+    @ValueSource(ints = {0, 16})
+    void releaseOfAppliersCommitKeepsItsChannelRunning(int workers) throws Exception {
         startNodes(2);
         EngineNode<SqlServer> source = nodes.get(0);
         EngineNode<SqlServer> primary = nodes.get(1);
         source.engine.promote(new PromoteRequest(1, "", 0), () -> true, EngineNode.TIMEOUT);
         primary.engine.promote(new PromoteRequest(1, "", 1), () -> true, EngineNode.TIMEOUT);
         primary.engine.finishPromotion(EngineNode.TIMEOUT);
+        primary.server.executeAsRoot("SET GLOBAL slave_parallel_threads=" + workers);
         primary.server.executeAsRoot(changeSourceSql(source.server, "feed"));
         primary.server.executeAsRoot(startChannelSql("feed"));
         for (long row = 1; row <= 2; row++) {
             source.write(row);
             awaitWaitingSession(primary);
             primary.engine.releaseCommits(source.probe().received(), EngineNode.TIMEOUT);
-            assertThat(rows(primary)).contains(row);
+            awaitRow(primary, row);
         }
     }
 
