@@ -235,15 +235,18 @@ final class DataCompleteness {
             startConfirmed |= atBarrier;
             updateCaughtUp(current, goal);
             updateRelayLogIntact(current, goal);
-            // A seal applies the relay log of an applier that an operator has stopped.
-            barrierReached |=
-                    atBarrier && (current.applying() || current.stoppedThreads().hasApplier());
+            barrierReached |= atBarrier && canApply(current);
         }
-        complete |= barrierReached && unverifiedPosition.isEmpty();
+        complete |= barrierReached && unverifiedPosition.isEmpty() && canApply(current);
         barrierReached &= !complete;
         mustCatchUp &= !complete;
         followedIncomplete &= !complete;
         missingPosition = complete ? "" : missingPosition;
+    }
+
+    /** A seal applies the relay log of an applier that an operator has stopped. */
+    private static boolean canApply(Observation current) {
+        return current.applying() || current.stoppedThreads().hasApplier();
     }
 
     private boolean hasNewRelayLog(Observation current) {

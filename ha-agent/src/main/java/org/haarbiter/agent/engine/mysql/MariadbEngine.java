@@ -1079,7 +1079,10 @@ public final class MariadbEngine extends SqlEngine {
         try {
             // A parallel applier does not stop when its worker is killed, so it could not be restarted either.
             String command = results.get(0).text(0, 1);
-            if (command.equals("Killed") || (command.equals("Slave_worker") && end != null)) {
+            if (command.equals("Killed")
+                    || (command.equals("Slave_worker")
+                            && end != null
+                            && stallResolver.agentReplica().mayConnect(deadline))) {
                 stallResolver.agentReplica().acknowledge(end, commands.connection(), local.process(), deadline);
                 return;
             }

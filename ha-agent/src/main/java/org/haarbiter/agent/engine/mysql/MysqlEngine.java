@@ -811,7 +811,7 @@ public final class MysqlEngine extends SqlEngine {
         long halfDeadline = System.nanoTime() + (deadline - System.nanoTime()) / 2;
         try (MysqlConnection source =
                 local.openRemoteSession(request.source(), settings().replication(), halfDeadline)) {
-            return source.run("SELECT @@global.read_only", halfDeadline)
+            return source.run("SELECT @@global.read_only OR @@global.offline_mode", halfDeadline)
                     .get(0)
                     .text(0, 0)
                     .equals("0");

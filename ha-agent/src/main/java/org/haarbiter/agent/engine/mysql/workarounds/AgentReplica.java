@@ -145,7 +145,7 @@ public final class AgentReplica {
      * True if the agent can log in as a replica now, or lacks only a connection, which disconnecting the clients frees. Acknowledges
      * nothing, and a failure does not count for {@link #hasFailed}.
      */
-    boolean mayConnect(long deadline) {
+    public boolean mayConnect(long deadline) {
         try {
             connect(deadline).close();
             return true;
