@@ -878,7 +878,9 @@ public final class AgentCore {
                 checks.delayed(),
                 checks.sentinelAttached(),
                 checks.backupPortUnavailable(),
-                server.problems().stream().anyMatch(problem -> problem.code() == ProblemCode.SEMI_SYNC_PLUGIN_MISSING));
+                server.problems().stream().anyMatch(problem -> problem.code() == ProblemCode.SEMI_SYNC_PLUGIN_MISSING),
+                server.problems().stream().anyMatch(problem -> problem.code() == ProblemCode.UNSAFE_SERVER_SETTING),
+                checks.receivingLargeTransaction());
     }
 
     private String savedTransactions() {

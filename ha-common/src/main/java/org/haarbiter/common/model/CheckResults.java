@@ -19,6 +19,8 @@ import org.jspecify.annotations.Nullable;
  * @param sentinelAttached true if a Redis Sentinel monitors the server
  * @param backupPortUnavailable true if the agent cannot listen for the members that would be rebuilt from this one
  * @param semiSyncMissing true if the server lacks a plugin to send acks, or to wait for them as the primary
+ * @param unsafeSettings true if the server's settings can lose acknowledged writes in a crash
+ * @param receivingLargeTransaction true if a replica is making progress within one transaction, which its position does not show
  */
 public record CheckResults(
         List<Problem> blockers,
@@ -28,7 +30,9 @@ public record CheckResults(
         boolean delayed,
         boolean sentinelAttached,
         boolean backupPortUnavailable,
-        boolean semiSyncMissing) {
+        boolean semiSyncMissing,
+        boolean unsafeSettings,
+        boolean receivingLargeTransaction) {
     /** No check has found anything. */
     public static final CheckResults NONE = of(List.of(), ConfigSnapshot.UNKNOWN);
 
@@ -39,7 +43,8 @@ public record CheckResults(
 
     /** The results of checks that have found nothing but these blockers and this configuration. */
     public static CheckResults of(List<Problem> blockers, ConfigSnapshot config) {
-        return new CheckResults(blockers, Collections.emptySortedMap(), config, false, false, false, false, false);
+        return new CheckResults(
+                blockers, Collections.emptySortedMap(), config, false, false, false, false, false, false, false);
     }
 
     /**
@@ -64,7 +69,9 @@ public record CheckResults(
                 delayed,
                 sentinelAttached,
                 backupPortUnavailable,
-                semiSyncMissing);
+                semiSyncMissing,
+                unsafeSettings,
+                receivingLargeTransaction);
     }
 
     /** A copy with this value of {@link #rejectsReads}. */
@@ -77,6 +84,8 @@ public record CheckResults(
                 delayed,
                 sentinelAttached,
                 backupPortUnavailable,
-                semiSyncMissing);
+                semiSyncMissing,
+                unsafeSettings,
+                receivingLargeTransaction);
     }
 }

@@ -216,11 +216,6 @@ public record MemberReport(
                                 problem.severity() == Severity.CRITICAL && WRITE_BLOCKERS.contains(problem.code()));
     }
 
-    /** True if the replica is making progress within one transaction, although its position does not change. */
-    public boolean isReceivingLargeTransaction() {
-        return problems.stream().anyMatch(problem -> problem.code() == ProblemCode.RECEIVING_LARGE_TRANSACTION);
-    }
-
     /** True if the settings allow the member's automatic promotion. */
     public boolean electable() {
         return priority > 0;

@@ -340,7 +340,9 @@ public final class MessageDecoder {
                 message.getDelayed(),
                 message.getSentinelAttached(),
                 message.getBackupPortUnavailable(),
-                message.getSemiSyncMissing());
+                message.getSemiSyncMissing(),
+                message.getUnsafeSettings(),
+                message.getReceivingLargeTransaction());
     }
 
     private static ConfigSnapshot config(ConfigSnapshotMessage message) throws WireException {

@@ -359,7 +359,9 @@ public final class MessageEncoder {
                 .setDelayed(checks.delayed())
                 .setSentinelAttached(checks.sentinelAttached())
                 .setBackupPortUnavailable(checks.backupPortUnavailable())
-                .setSemiSyncMissing(checks.semiSyncMissing());
+                .setSemiSyncMissing(checks.semiSyncMissing())
+                .setUnsafeSettings(checks.unsafeSettings())
+                .setReceivingLargeTransaction(checks.receivingLargeTransaction());
         if (!checks.config().equals(ConfigSnapshot.UNKNOWN)) {
             message.setConfig(encode(checks.config()));
         }

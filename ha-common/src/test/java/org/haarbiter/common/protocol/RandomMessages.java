@@ -142,6 +142,8 @@ public final class RandomMessages {
                         random.nextBoolean(),
                         random.nextBoolean(),
                         random.nextBoolean(),
+                        random.nextBoolean(),
+                        random.nextBoolean(),
                         random.nextBoolean()),
                 random.nextBoolean() ? null : preparation(),
                 random.nextBoolean()

@@ -614,7 +614,8 @@ final class MemberProblemFinder {
                 || snapshot.positions().caughtUpNanos(replica.received()) > cutoffNanos) {
             return false;
         }
-        if (replica.since().receivedNanos() <= cutoffNanos && !replica.report().isReceivingLargeTransaction()) {
+        if (replica.since().receivedNanos() <= cutoffNanos
+                && !replica.report().checks().receivingLargeTransaction()) {
             return true;
         }
         // A replica that only lags receives the writes in order.

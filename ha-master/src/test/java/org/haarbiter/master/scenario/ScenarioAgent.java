@@ -620,7 +620,9 @@ final class ScenarioAgent {
                                 reports(ProblemCode.DELAYED_REPLICA),
                                 reports(ProblemCode.REDIS_SENTINEL_ATTACHED),
                                 reports(ProblemCode.BACKUP_PORT_UNAVAILABLE),
-                                reports(ProblemCode.SEMI_SYNC_PLUGIN_MISSING)),
+                                reports(ProblemCode.SEMI_SYNC_PLUGIN_MISSING),
+                                reports(ProblemCode.UNSAFE_SERVER_SETTING),
+                                reports(ProblemCode.RECEIVING_LARGE_TRANSACTION)),
                         finishedTask == null
                                 ? null
                                 : new PreparationStatus(

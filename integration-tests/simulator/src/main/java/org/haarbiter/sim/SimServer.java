@@ -1613,6 +1613,8 @@ final class SimServer extends SimProcess {
                         false,
                         false,
                         false,
+                        false,
+                        false,
                         false),
                 true,
                 generationText(),

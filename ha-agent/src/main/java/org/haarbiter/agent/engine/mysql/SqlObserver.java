@@ -325,7 +325,9 @@ final class SqlObserver implements AutoCloseable {
                                 frequentResults.isDelayed(),
                                 false,
                                 backupProblem != null,
-                                false))
+                                false,
+                                false,
+                                lagEstimator.isReceivingLargeTransaction()))
                 .withFullResponse(statusFresh);
         if (failure != null) {
             observation = observation.withCause(StateCause.DISK);

@@ -261,6 +261,8 @@ final class RedisProbe extends RedisServerProbe {
                         false,
                         housekeeper.sentinelAttached(),
                         false,
+                        false,
+                        false,
                         false),
                 !info.loading(),
                 "",

@@ -121,7 +121,7 @@ public final class PositionHistory {
         Sample last = samples.get(samples.size() - 1);
         long contactNanos = replica.probedNanos() - Nanos.ofMillis(lastSeenMillis);
         if (contactNanos > replica.since().receivedNanos()
-                && !replica.report().isReceivingLargeTransaction()
+                && !replica.report().checks().receivingLargeTransaction()
                 && contactNanos > last.probedNanos() + overdueNanos
                 && (idleSource == null || contactNanos > idleSource.probedNanos())
                 && replica.received().covers(last.position())) {

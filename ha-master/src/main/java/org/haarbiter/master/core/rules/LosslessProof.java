@@ -2,7 +2,6 @@ package org.haarbiter.master.core.rules;
 
 import java.util.ArrayList;
 import java.util.List;
-import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.master.core.observed.GroupSnapshot;
@@ -249,7 +248,13 @@ final class LosslessProof {
                 .map(replica -> snapshot.reportOf(replica.name()))
                 .allMatch(last -> last == null
                         || last.report().protocol() != group.protocol()
-                        || position.covers(group.acknowledgedPart(last.applied())));
+                        || position.covers(group.acknowledgedPart(lastApplied(last))));
+    }
+
+    /** An agent that returns without its server reports no position. */
+    private static Position lastApplied(ReceivedReport member) {
+        HighWaterMarks.Mark mark = member.data().unreachedMark();
+        return mark == null ? member.applied() : mark.applied().union(member.applied());
     }
 
     /** True if {@link #mostAdvancedOfAll} leaves no member out. */
@@ -288,8 +293,7 @@ final class LosslessProof {
     /** MariaDB's crash recovery removes waiting commits, so a position that has gone back is no evidence there. */
     private static boolean mayHaveLostCommits(Group group, ReceivedReport primary) {
         return (primary.data().lostAppliedTransactions() && !group.protocol().positionHasWaitingCommits())
-                || primary.report().problems().stream()
-                        .anyMatch(problem -> problem.code() == ProblemCode.UNSAFE_SERVER_SETTING);
+                || primary.report().checks().unsafeSettings();
     }
 
     /** An automatic rebuild is not an operator's decision to give the data up, so it counts only once the data is incomplete. */
