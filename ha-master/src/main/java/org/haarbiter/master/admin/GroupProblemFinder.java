@@ -20,6 +20,7 @@ import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.Severity;
 import org.haarbiter.master.core.observed.EligibilityCheck;
 import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.MemberClock;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.AdoptionCheck;
 import org.haarbiter.master.core.rules.Explanation;
@@ -404,7 +405,7 @@ final class GroupProblemFinder {
     /** Reports the replicas of a Redis primary that have had no agent for a while. */
     private void findUnmanagedReplicas(Group adoptedGroup, ReceivedReport primaryReport) {
         long sinceNanos = Math.max(
-                primaryReport.since().syncReplicasNanos(),
+                primaryReport.sinceNanos(MemberClock.SYNC_REPLICAS),
                 snapshot.observations().phaseSinceNanos());
         if (Views.millis(snapshot.nowNanos() - sinceNanos) < UNMANAGED_GRACE_MILLIS) {
             return;
@@ -430,7 +431,8 @@ final class GroupProblemFinder {
             boolean disconnected = lastReport != null
                     && observed.isFresh(member.getKey())
                     && !lastReport.report().receiving()
-                    && Views.millis(snapshot.nowNanos() - lastReport.since().stateNanos()) >= UNMANAGED_GRACE_MILLIS;
+                    && Views.millis(snapshot.nowNanos() - lastReport.sinceNanos(MemberClock.STATE))
+                            >= UNMANAGED_GRACE_MILLIS;
             // The primary may see a member under another address, so assume that every member not known to be
             // disconnected accounts for one connection.
             if (addresses.remove(member.getValue().toString()) || !disconnected) {

@@ -21,6 +21,7 @@ import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.enrollment.Enrollments;
 import org.haarbiter.master.core.observed.ApplyBacklog;
 import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.MemberClock;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.AdditionRules;
 import org.haarbiter.master.core.rules.AdoptionCheck;
@@ -609,12 +610,12 @@ final class MemberProblemFinder {
                 || (adoptedGroup.protocol().resyncsAutomatically()
                         && !replica.report().applying())
                 || replica.report().protocol() != adoptedGroup.protocol()
-                || replica.since().sourceNanos() > cutoffNanos
+                || replica.sinceNanos(MemberClock.SOURCE) > cutoffNanos
                 || replica.received().covers(newest)
                 || snapshot.positions().caughtUpNanos(replica.received()) > cutoffNanos) {
             return false;
         }
-        if (replica.since().receivedNanos() <= cutoffNanos
+        if (replica.sinceNanos(MemberClock.RECEIVED) <= cutoffNanos
                 && !replica.report().checks().receivingLargeTransaction()) {
             return true;
         }

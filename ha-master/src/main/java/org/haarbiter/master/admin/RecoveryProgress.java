@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.MemberClock;
 import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.Explanation;
@@ -33,8 +34,7 @@ final class RecoveryProgress {
         boolean returning = false;
         for (String member : group.establishedMembers()) {
             ReceivedReport last = snapshot.reportOf(member);
-            long ageNanos =
-                    last == null ? 0 : snapshot.nowNanos() - last.since().stateNanos();
+            long ageNanos = last == null ? 0 : snapshot.nowNanos() - last.sinceNanos(MemberClock.STATE);
             if (snapshot.isInState(ServerState.STARTING, member)) {
                 steps.add(member + " is starting");
                 recent |= ageNanos < STEP_NANOS;

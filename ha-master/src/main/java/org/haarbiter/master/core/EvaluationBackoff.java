@@ -3,6 +3,7 @@ package org.haarbiter.master.core;
 import java.util.Collection;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.MemberClock;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.observed.RuleSettings;
 import org.haarbiter.master.core.rules.EvacuationRules;
@@ -168,7 +169,7 @@ final class EvaluationBackoff {
                 && primary.data().isValid()
                 && !snapshot.primaryRestarted()
                 && group.primaryTerm().unmanagedAcks().isEmpty()
-                && primary.since().acksShortfallNanos() == Long.MAX_VALUE
+                && primary.sinceNanos(MemberClock.ACKS_SHORTFALL) == Long.MAX_VALUE
                 && primary.report().requiredAcks() == group.requiredAcks()
                 && !group.maintenance()
                         .hasDeadlineBy(

@@ -15,6 +15,7 @@ import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.master.core.observed.EligibilityCheck;
 import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.MemberClock;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.CommandOutcome;
 import org.haarbiter.master.core.rules.GoalPlanner;
@@ -119,8 +120,8 @@ final class MemberCommands {
                         + " first, and start the agents of the others)");
             }
             // The probe that notices a disconnect has read the position earlier.
-            Position barrier =
-                    snapshot.barrierSince(primary.since().syncReplicasNanos()).position();
+            Position barrier = snapshot.barrierSince(primary.sinceNanos(MemberClock.SYNC_REPLICAS))
+                    .position();
             if (barrier == null) {
                 return CommandOutcome.rejected(name + " cannot be removed yet: the sync replicas of " + group.primary()
                         + " have just changed (retry in a second)");

@@ -162,7 +162,7 @@ public final class EligibilityCheck {
             ConnectivityFailure otherFailure =
                     lastReport.report().checks().connectivityFailures().get(name);
             boolean checked = snapshot.isInState(ServerState.RUNNING, other)
-                    && snapshot.nowNanos() - lastReport.since().stateNanos() >= CONNECTIVITY_CHECK_NANOS;
+                    && snapshot.nowNanos() - lastReport.sinceNanos(MemberClock.STATE) >= CONNECTIVITY_CHECK_NANOS;
             if (otherFailure == null && checked) {
                 return null;
             }

@@ -336,8 +336,8 @@ public record GroupSnapshot(
         }
         // The history counts only from the last change of the primary's term, process, epoch or sync replicas.
         long unchangedSinceNanos = Math.max(
-                Math.max(primary.since().termNanos(), writableSinceNanos()),
-                Math.max(primary.since().stateNanos(), primary.since().syncReplicasNanos()));
+                Math.max(primary.sinceNanos(MemberClock.TERM), writableSinceNanos()),
+                Math.max(primary.sinceNanos(MemberClock.STATE), primary.sinceNanos(MemberClock.SYNC_REPLICAS)));
         return CommitBarrier.since(nanos, primary).orEarlierIn(positions, Math.max(nanos, unchangedSinceNanos));
     }
 
@@ -485,7 +485,7 @@ public record GroupSnapshot(
             if (lastReport != null
                     && lastReport.report().peerLeaseStatus().persistedEpoch() >= current.epoch()
                     && !lastReport.report().peerLeaseStatus().leaseGranted()) {
-                endNanos = Math.min(endNanos, lastReport.since().peerLeaseNanos());
+                endNanos = Math.min(endNanos, lastReport.sinceNanos(MemberClock.PEER_LEASE));
             }
         }
         return endNanos;
@@ -573,7 +573,7 @@ public record GroupSnapshot(
                 && !lastReport.report().writable()
                 && (primaryExited()
                         || lastReport.report().fencedEpoch() == adopted().epoch());
-        return lastReport != null && fenced ? lastReport.since().fencedNanos() : leaseEndNanos(primary);
+        return lastReport != null && fenced ? lastReport.sinceNanos(MemberClock.FENCED) : leaseEndNanos(primary);
     }
 
     /**
@@ -632,10 +632,7 @@ public record GroupSnapshot(
         ReceivedReport candidate = reportOf(adopted().primary());
         return candidate == null
                 ? 0
-                : nowNanos
-                        - Math.max(
-                                observations.phaseSinceNanos(),
-                                candidate.since().appliedNanos());
+                : nowNanos - Math.max(observations.phaseSinceNanos(), candidate.sinceNanos(MemberClock.APPLIED));
     }
 
     /** The latest time at which the primary may have accepted writes, including unreported ones. */
@@ -647,12 +644,12 @@ public record GroupSnapshot(
         }
         long endNanos;
         if (primaryExited()) {
-            endNanos = processEndNanos(lastReport.since().stateNanos());
+            endNanos = processEndNanos(lastReport.sinceNanos(MemberClock.STATE));
         } else if (!isFresh(current.primary())) {
             endNanos = lastLeaseEndNanos();
         } else if (primaryRestarted() && !lastReport.report().writable()) {
             // A restarted server starts read-only, so its later reports do not imply later writes.
-            endNanos = processEndNanos(lastReport.since().fencedNanos());
+            endNanos = processEndNanos(lastReport.sinceNanos(MemberClock.FENCED));
         } else {
             endNanos = lastReport.arrivedNanos();
         }
@@ -663,7 +660,7 @@ public record GroupSnapshot(
         }
         // The fence is final, whatever happens to the server afterwards.
         return current.phase() instanceof Phase.Sealing && lastReport.isFenced(current.epoch())
-                ? Math.min(endNanos, lastReport.since().fencedEpochNanos())
+                ? Math.min(endNanos, lastReport.sinceNanos(MemberClock.FENCED_EPOCH))
                 : endNanos;
     }
 
@@ -801,7 +798,7 @@ public record GroupSnapshot(
 
     /** True if a member's server changed state so recently that a switch may be about to start. */
     public boolean stateJustChanged(ReceivedReport member) {
-        return nowNanos - member.since().stateNanos() < ATTACHING_NANOS;
+        return nowNanos - member.sinceNanos(MemberClock.STATE) < ATTACHING_NANOS;
     }
 
     /** The evidence for the audit log, one line per member. */

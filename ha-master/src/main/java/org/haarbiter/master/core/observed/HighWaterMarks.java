@@ -74,7 +74,7 @@ public final class HighWaterMarks {
             return confirmed ? received : received.withData(received.data().unverified());
         }
         if (report.writableEpoch() == group.epoch()) {
-            lastWriteNanos = Math.max(lastWriteNanos, received.since().receivedNanos());
+            lastWriteNanos = Math.max(lastWriteNanos, received.sinceNanos(MemberClock.RECEIVED));
         }
         boolean exited = report.state() == ServerState.DEAD;
         TrackedMember tracked = members.get(member);

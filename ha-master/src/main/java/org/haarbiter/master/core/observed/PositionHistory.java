@@ -90,7 +90,7 @@ public final class PositionHistory {
         MemberReport report = primary.report();
         // A cluster's instance name outlives its processes.
         exit = report.state() == ServerState.DEAD && report.node() == null
-                ? new Exit(report.instance(), primary.since().stateNanos())
+                ? new Exit(report.instance(), primary.sinceNanos(MemberClock.STATE))
                 : null;
         long reportedNanos = Nanos.ofMillis(Math.min(report.server().pausedMillis(), Integer.MAX_VALUE));
         // The lag ends at the fence, so a later pause must not shorten it.
@@ -120,7 +120,7 @@ public final class PositionHistory {
         }
         Sample last = samples.get(samples.size() - 1);
         long contactNanos = replica.probedNanos() - Nanos.ofMillis(lastSeenMillis);
-        if (contactNanos > replica.since().receivedNanos()
+        if (contactNanos > replica.sinceNanos(MemberClock.RECEIVED)
                 && !replica.report().checks().receivingLargeTransaction()
                 && contactNanos > last.probedNanos() + overdueNanos
                 && (idleSource == null || contactNanos > idleSource.probedNanos())

@@ -2,7 +2,6 @@ package org.haarbiter.master.core.observed;
 
 import java.util.Comparator;
 import java.util.List;
-import java.util.Objects;
 import java.util.stream.Stream;
 import org.haarbiter.common.model.ClusterNode;
 import org.haarbiter.common.model.DataContents;
@@ -22,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  * @param received the parsed received position
  * @param applied the parsed applied position
  * @param purged the part of the history that the server can no longer send to a replica
- * @param since when the current values were first reported
+ * @param clocks see {@link #sinceNanos}
  * @param arrivedNanos when the report arrived
  * @param probedNanos a lower bound for the start of the report's probe, valid if the report is from the current term;
  *     {@link Long#MIN_VALUE} if unknown
@@ -34,60 +33,15 @@ public record ReceivedReport(
         Position received,
         Position applied,
         Position purged,
-        Since since,
+        ClockStartTimes clocks,
         long arrivedNanos,
         long probedNanos,
         DataState data,
         ApplyBacklog backlog) {
-    /**
-     * When the member's current values were first reported.
-     *
-     * @param purgedNanos when the current purged position was first reported
-     * @param firstSeenNanos when this master received the member's first report
-     * @param stateNanos when the current state and instance were first reported
-     * @param receivedNanos when the current received position was first reported
-     * @param appliedNanos when the current applied position was first reported
-     * @param acksShortfallNanos since when the server has had fewer sync replicas than required acks, without a fence to keep them out;
-     *     {@link Long#MAX_VALUE} while it has enough
-     * @param syncReplicasNanos since when the number of sync replicas and their connections are unchanged
-     * @param requiredAcksNanos when the current number of required acks was first reported
-     * @param sourceNanos since when the server has been receiving from its current source; {@link Long#MAX_VALUE} while
-     *     it is not receiving
-     * @param fencedNanos since when the server has been reported as not writable; {@link Long#MAX_VALUE} while it is
-     *     writable. Restarts when a process exits, because the process may have become writable unreported
-     * @param writableNanos since when the member has been writable at its current epoch; {@link Long#MAX_VALUE} while
-     *     it is not
-     * @param primaryUnreachableNanos when the current result of the probes of the primary's host was first reported
-     * @param transferNanos when a rebuild was last reported as running, or as just ended; {@code firstSeenNanos} if never
-     * @param dataNanos when the current state, instance and completeness were first reported, or an incomplete member last lost more
-     * @param termNanos when the current accepted term was first reported
-     * @param replicatingNanos when the current result of {@link #isReplicating} was first reported
-     * @param ackRoleNanos when the current stamp was first reported with the current value of {@code acksDisabled}
-     * @param peerLeaseNanos when the current persisted epoch was first reported with the current value of {@code leaseGranted}
-     * @param fencedEpochNanos when the current fenced epoch was first reported
-     * @param switchoverRequestNanos when the agent's current switchover request was first reported
-     */
-    public record Since(
-            long purgedNanos,
-            long firstSeenNanos,
-            long stateNanos,
-            long receivedNanos,
-            long appliedNanos,
-            long acksShortfallNanos,
-            long syncReplicasNanos,
-            long requiredAcksNanos,
-            long sourceNanos,
-            long fencedNanos,
-            long writableNanos,
-            long primaryUnreachableNanos,
-            long transferNanos,
-            long dataNanos,
-            long termNanos,
-            long replicatingNanos,
-            long ackRoleNanos,
-            long peerLeaseNanos,
-            long fencedEpochNanos,
-            long switchoverRequestNanos) {}
+    /** The arrival time of the report that last started this clock; {@link Long#MAX_VALUE} while it is stopped. */
+    public long sinceNanos(MemberClock clock) {
+        return clocks.of(clock);
+    }
 
     /**
      * The errant transactions of this server, which is not replicating, relative to a writable primary. Empty if the
@@ -127,150 +81,58 @@ public record ReceivedReport(
     }
 
     ReceivedReport arrivedAt(long nanos) {
-        return new ReceivedReport(report, received, applied, purged, since, nanos, probedNanos, data, backlog);
+        return new ReceivedReport(report, received, applied, purged, clocks, nanos, probedNanos, data, backlog);
     }
 
-    /** Combines a new report with the previous one. */
+    /**
+     * Combines a new report with the previous one.
+     *
+     * @param previous null for the member's first report
+     * @throws IllegalArgumentException if a position cannot be parsed
+     */
     public static ReceivedReport next(
             @Nullable ReceivedReport previous, MemberReport report, long arrivedNanos, long probedNanos) {
         ReplicationProtocol kind = report.protocol();
-        DataState data = DataState.reportedBy(report);
-        if (previous == null) {
-            Position received = kind.parse(report.received());
-            Position applied = kind.parse(report.applied());
-            return new ReceivedReport(
-                    report,
-                    received,
-                    applied,
-                    kind.parse(report.data().purged()),
-                    new Since(
-                            arrivedNanos,
-                            arrivedNanos,
-                            arrivedNanos,
-                            arrivedNanos,
-                            arrivedNanos,
-                            hasTooFewSyncReplicas(report) ? arrivedNanos : Long.MAX_VALUE,
-                            arrivedNanos,
-                            arrivedNanos,
-                            report.receiving() ? arrivedNanos : Long.MAX_VALUE,
-                            report.writable() ? Long.MAX_VALUE : arrivedNanos,
-                            report.writableEpoch() > 0 ? arrivedNanos : Long.MAX_VALUE,
-                            arrivedNanos,
-                            arrivedNanos,
-                            arrivedNanos,
-                            arrivedNanos,
-                            arrivedNanos,
-                            arrivedNanos,
-                            arrivedNanos,
-                            arrivedNanos,
-                            arrivedNanos),
-                    arrivedNanos,
-                    probedNanos,
-                    data,
-                    ApplyBacklog.NONE.next(received, applied, report.lagMillis(), arrivedNanos));
+        // An unchanged position is not parsed again.
+        ReceivedReport parsed = previous != null && previous.report.protocol() == kind ? previous : null;
+        Position received = parsed != null && parsed.report.received().equals(report.received())
+                ? parsed.received
+                : kind.parse(report.received());
+        Position applied = received;
+        if (!report.applied().equals(report.received())) {
+            applied = parsed != null && parsed.report.applied().equals(report.applied())
+                    ? parsed.applied
+                    : kind.parse(report.applied());
         }
-        MemberReport previousReport = previous.report();
-        boolean sameInstance = previousReport.instance().equals(report.instance());
-        boolean sameState = previousReport.state() == report.state() && sameInstance;
-        boolean exited =
-                previousReport.state() != ServerState.DEAD && (!sameInstance || report.state() == ServerState.DEAD);
-        boolean sameRequired = previousReport.requiredAcks() == report.requiredAcks() && sameInstance;
-        boolean sameSource = sameInstance && Objects.equals(previousReport.source(), report.source());
-        boolean sameKind = previousReport.protocol() == kind;
-        boolean samePurged =
-                sameKind && previousReport.data().purged().equals(report.data().purged());
-        boolean sameReceived = sameKind && previousReport.received().equals(report.received());
-        boolean sameApplied = sameKind && previousReport.applied().equals(report.applied());
-        boolean sameAckRole = previousReport.agentStatus().acksDisabled()
-                        == report.agentStatus().acksDisabled()
-                && previousReport
-                        .agentStatus()
-                        .stamp()
-                        .equals(report.agentStatus().stamp());
-        boolean samePeerLease = previousReport.peerLeaseStatus().persistedEpoch()
-                        == report.peerLeaseStatus().persistedEpoch()
-                && previousReport.peerLeaseStatus().leaseGranted()
-                        == report.peerLeaseStatus().leaseGranted();
-        Position received = sameReceived ? previous.received() : kind.parse(report.received());
-        // The position of a complete member is not compared, because that would cost time at every heartbeat.
-        boolean complete = report.data().historyComplete();
-        boolean sameData = sameState
-                && previousReport.data().historyComplete() == complete
-                && (complete || (sameKind && received.covers(previous.received())));
-        Position applied = report.applied().equals(report.received())
-                ? received
-                : sameApplied ? previous.applied() : kind.parse(report.applied());
-        ApplyBacklog backlog = sameInstance ? previous.backlog() : ApplyBacklog.NONE;
-        return new ReceivedReport(
+        Position purged = parsed != null
+                        && parsed.report.data().purged().equals(report.data().purged())
+                ? parsed.purged
+                : kind.parse(report.data().purged());
+        ApplyBacklog backlog = previous != null && previous.report.instance().equals(report.instance())
+                ? previous.backlog
+                : ApplyBacklog.NONE;
+        ReceivedReport next = new ReceivedReport(
                 report,
                 received,
                 applied,
-                samePurged ? previous.purged() : kind.parse(report.data().purged()),
-                new Since(
-                        samePurged ? previous.since().purgedNanos() : arrivedNanos,
-                        previous.since().firstSeenNanos(),
-                        sameState ? previous.since().stateNanos() : arrivedNanos,
-                        sameReceived ? previous.since().receivedNanos() : arrivedNanos,
-                        sameApplied && sameInstance ? previous.since().appliedNanos() : arrivedNanos,
-                        hasTooFewSyncReplicas(report)
-                                ? sameInstance && previousReport.writable()
-                                        ? Math.min(previous.since().acksShortfallNanos(), arrivedNanos)
-                                        : arrivedNanos
-                                : Long.MAX_VALUE,
-                        sameInstance
-                                        && previousReport.syncReplicas() == report.syncReplicas()
-                                        && previousReport
-                                                .ackStatus()
-                                                .replicas()
-                                                .equals(report.ackStatus().replicas())
-                                ? previous.since().syncReplicasNanos()
-                                : arrivedNanos,
-                        sameRequired ? previous.since().requiredAcksNanos() : arrivedNanos,
-                        report.receiving()
-                                ? sameSource ? Math.min(previous.since().sourceNanos(), arrivedNanos) : arrivedNanos
-                                : Long.MAX_VALUE,
-                        report.writable()
-                                ? Long.MAX_VALUE
-                                : exited
-                                        ? arrivedNanos
-                                        : Math.min(previous.since().fencedNanos(), arrivedNanos),
-                        report.writableEpoch() == 0
-                                ? Long.MAX_VALUE
-                                : report.writableEpoch() == previousReport.writableEpoch()
-                                        ? previous.since().writableNanos()
-                                        : arrivedNanos,
-                        report.agentStatus().primaryUnreachableEpoch()
-                                        == previousReport.agentStatus().primaryUnreachableEpoch()
-                                ? previous.since().primaryUnreachableNanos()
-                                : arrivedNanos,
-                        previous.data().isTransferring() || data.isTransferring()
-                                ? arrivedNanos
-                                : previous.since().transferNanos(),
-                        sameData ? previous.since().dataNanos() : arrivedNanos,
-                        report.acceptedTerm() == previousReport.acceptedTerm()
-                                ? previous.since().termNanos()
-                                : arrivedNanos,
-                        previous.isReplicating() == (report.receiving() && report.applying())
-                                ? previous.since().replicatingNanos()
-                                : arrivedNanos,
-                        sameAckRole ? previous.since().ackRoleNanos() : arrivedNanos,
-                        samePeerLease ? previous.since().peerLeaseNanos() : arrivedNanos,
-                        report.fencedEpoch() == previousReport.fencedEpoch()
-                                ? previous.since().fencedEpochNanos()
-                                : arrivedNanos,
-                        report.agentStatus().switchoverRequest()
-                                        == previousReport.agentStatus().switchoverRequest()
-                                ? previous.since().switchoverRequestNanos()
-                                : arrivedNanos),
+                purged,
+                ClockStartTimes.ALL_STOPPED,
                 arrivedNanos,
                 probedNanos,
-                data,
+                DataState.reportedBy(report),
                 backlog.next(received, applied, report.lagMillis(), arrivedNanos));
+        // A first report is compared with itself, which starts every clock that it does not stop.
+        return next.withClocksAfter(previous == null ? next : previous);
+    }
+
+    private ReceivedReport withClocksAfter(ReceivedReport previous) {
+        ClockStartTimes updated = previous.clocks.after(previous, this);
+        return new ReceivedReport(report, received, applied, purged, updated, arrivedNanos, probedNanos, data, backlog);
     }
 
     ReceivedReport withData(DataState newData) {
         return new ReceivedReport(
-                report, received, applied, purged, since, arrivedNanos, probedNanos, newData, backlog);
+                report, received, applied, purged, clocks, arrivedNanos, probedNanos, newData, backlog);
     }
 
     /**
@@ -335,10 +197,6 @@ public record ReceivedReport(
     /** True if this former primary may have told clients of commits that had no ack, and that the other member lacks. */
     public boolean hasCancelledCommitsMissingFrom(ReceivedReport other) {
         return report.protocol() == other.report.protocol() && !other.received.covers(cancelledUpTo());
-    }
-
-    private static boolean hasTooFewSyncReplicas(MemberReport report) {
-        return report.syncReplicas() < report.requiredAcks();
     }
 
     /**
@@ -427,7 +285,7 @@ public record ReceivedReport(
      * The time since which the member has reported being writable at this epoch; {@link Long#MAX_VALUE} if it is not.
      */
     public long writableSinceNanos(long epoch) {
-        return report.writableEpoch() == epoch ? since.writableNanos() : Long.MAX_VALUE;
+        return report.writableEpoch() == epoch ? sinceNanos(MemberClock.WRITABLE) : Long.MAX_VALUE;
     }
 
     /**
@@ -452,7 +310,9 @@ public record ReceivedReport(
         if (!report.writable()) {
             return 0;
         }
-        long shortfallNanos = since.acksShortfallNanos() == Long.MAX_VALUE ? 0 : nowNanos - since.acksShortfallNanos();
+        long shortfallNanos = sinceNanos(MemberClock.ACKS_SHORTFALL) == Long.MAX_VALUE
+                ? 0
+                : nowNanos - sinceNanos(MemberClock.ACKS_SHORTFALL);
         return Math.max(Nanos.ofMillis(Math.max(0, report.waitingMillis())), shortfallNanos);
     }
 

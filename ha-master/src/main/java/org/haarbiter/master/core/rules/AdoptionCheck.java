@@ -16,6 +16,7 @@ import org.haarbiter.common.model.position.Position;
 import org.haarbiter.master.core.observed.AdoptionMode;
 import org.haarbiter.master.core.observed.EpochReports;
 import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.MemberClock;
 import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.Verdict.Block;
@@ -187,9 +188,7 @@ public final class AdoptionCheck {
             MemberReport report = lastReport.report();
             settledSince = Math.max(
                     settledSince,
-                    Math.max(
-                            lastReport.since().firstSeenNanos(),
-                            lastReport.since().stateNanos()));
+                    Math.max(lastReport.sinceNanos(MemberClock.FIRST_SEEN), lastReport.sinceNanos(MemberClock.STATE)));
             if (!snapshot.isInState(ServerState.RUNNING, report.member())) {
                 return new Block(
                         "not adopted: " + report.member() + " is " + snapshot.describe(report.member(), lastReport));

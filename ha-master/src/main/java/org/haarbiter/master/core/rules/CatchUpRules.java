@@ -6,6 +6,7 @@ import org.haarbiter.common.model.SwitchoverRequest;
 import org.haarbiter.master.core.observed.ApplyBacklog;
 import org.haarbiter.master.core.observed.EligibilityCheck;
 import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.MemberClock;
 import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.Verdict.Block;
@@ -170,7 +171,7 @@ final class CatchUpRules {
         ReceivedReport lastReport = snapshot.reportOf(repointedReplica);
         return lastReport != null
                 && snapshot.positions().caughtUpNanos(lastReport.received())
-                        >= lastReport.since().sourceNanos();
+                        >= lastReport.sinceNanos(MemberClock.SOURCE);
     }
 
     private static Fire abort(GroupSnapshot snapshot, String cause) {

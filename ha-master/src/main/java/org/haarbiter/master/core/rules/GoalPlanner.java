@@ -22,6 +22,7 @@ import org.haarbiter.common.model.position.Position;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.master.core.observed.CommitBarrier;
 import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.MemberClock;
 import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.PositionHistory;
 import org.haarbiter.master.core.observed.QuorumLossPolicy;
@@ -352,8 +353,8 @@ public final class GoalPlanner {
         if (!member.needsBarrier() || primary.report().acceptedTerm() != term) {
             return null;
         }
-        Position barrier =
-                CommitBarrier.since(member.since().dataNanos(), primary).position();
+        Position barrier = CommitBarrier.since(member.sinceNanos(MemberClock.DATA), primary)
+                .position();
         return barrier == null ? null : barrier.toString();
     }
 

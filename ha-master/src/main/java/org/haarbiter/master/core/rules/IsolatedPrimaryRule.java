@@ -5,6 +5,7 @@ import org.haarbiter.common.model.DurationFormat;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.SwitchoverRequest;
 import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.MemberClock;
 import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.Verdict.Block;
@@ -64,7 +65,7 @@ final class IsolatedPrimaryRule {
      */
     private static long carrierReturnNanos(GroupSnapshot snapshot, ReceivedReport primary) {
         int restMillis = Math.max(0, snapshot.settings().leaseMillis() - SwitchoverRequest.VIRTUAL_IP_DELAY_MILLIS);
-        return primary.since().switchoverRequestNanos()
+        return primary.sinceNanos(MemberClock.SWITCHOVER_REQUEST)
                 + Nanos.ofMillis(restMillis + SwitchoverRequest.VIRTUAL_IP_CHECK_MILLIS * 3 / 2);
     }
 

@@ -11,6 +11,7 @@ import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.TargetRole;
 import org.haarbiter.master.core.observed.EpochReports;
 import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.MemberClock;
 import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.Verdict.Block;
@@ -176,7 +177,7 @@ public final class LogRecovery {
         }
         // A primary that was only fenced because a peer is down has lost nothing, and need not wait for that peer.
         boolean onlyFenced = primary.report().fencedEpoch() == newest.epoch()
-                && primary.since().stateNanos() == primary.since().firstSeenNanos()
+                && primary.sinceNanos(MemberClock.STATE) == primary.sinceNanos(MemberClock.FIRST_SEEN)
                 && isRequestingPeerLease(primary)
                 && epochs.enoughReported(group);
         for (String other : others) {

@@ -6,6 +6,7 @@ import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.HighWaterMarks;
+import org.haarbiter.master.core.observed.MemberClock;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
@@ -276,7 +277,7 @@ final class LosslessProof {
         ReceivedReport primary = snapshot.sealedReport(group.primary());
         if (primary == null
                 || !group.commitsWait()
-                || snapshot.nowNanos() - primary.since().stateNanos() < RestoreCheck.RESTART_WINDOW_NANOS
+                || snapshot.nowNanos() - primary.sinceNanos(MemberClock.STATE) < RestoreCheck.RESTART_WINDOW_NANOS
                 || !hasOwnData(snapshot, group.primaryMember())
                 || primary.hasReusedGtids(group)
                 || mayHaveLostCommits(group, primary)) {

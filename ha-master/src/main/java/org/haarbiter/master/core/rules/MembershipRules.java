@@ -9,6 +9,7 @@ import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.HighWaterMarks;
+import org.haarbiter.master.core.observed.MemberClock;
 import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.Verdict.Fire;
@@ -42,7 +43,7 @@ final class MembershipRules {
             // Compare with a probe of the primary after the exit. By then the dead replica's connection was closed and
             // its last acks had arrived, so that position includes everything it acknowledged.
             if (snapshot.isPrimaryHealthy()
-                    && mayStopCounting(snapshot, replica, deadReport.since().stateNanos())) {
+                    && mayStopCounting(snapshot, replica, deadReport.sinceNanos(MemberClock.STATE))) {
                 return new Fire(
                         new MemberOutOfSync(
                                 group.name(),
@@ -87,12 +88,13 @@ final class MembershipRules {
     private static @Nullable Fire checkLost(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
         ReceivedReport primary = snapshot.healthyPrimary();
-        if (primary == null || snapshot.nowNanos() - primary.since().syncReplicasNanos() < ackLeaseNanos(snapshot)) {
+        if (primary == null
+                || snapshot.nowNanos() - primary.sinceNanos(MemberClock.SYNC_REPLICAS) < ackLeaseNanos(snapshot)) {
             return null;
         }
         for (Member replica : group.syncSet()) {
             if (isLost(snapshot, replica.name())
-                    && mayStopCounting(snapshot, replica, primary.since().syncReplicasNanos())) {
+                    && mayStopCounting(snapshot, replica, primary.sinceNanos(MemberClock.SYNC_REPLICAS))) {
                 String cause = "it is " + (snapshot.isFresh(replica.name()) ? "not responding" : "unreachable")
                         + ", and no longer connected to " + group.primary();
                 return new Fire(
@@ -113,7 +115,7 @@ final class MembershipRules {
         boolean down =
                 lastReport != null && lastReport.report().state() != ServerState.RUNNING && snapshot.isFresh(member);
         long absentNanos = lastReport != null && down
-                ? snapshot.nowNanos() - lastReport.since().stateNanos()
+                ? snapshot.nowNanos() - lastReport.sinceNanos(MemberClock.STATE)
                 : snapshot.nanosSinceHeartbeat(member);
         return SyncSetPlanner.appliesTo(snapshot.adopted()) && absentNanos >= 2 * ackLeaseNanos(snapshot);
     }
@@ -144,7 +146,7 @@ final class MembershipRules {
                     // The source accepts a replica that only lacks its own writes, so its agent must have stopped it.
                     || !(lastReport.missesPurgedFrom(primary)
                             || lastReport.report().sealedEpoch() == group.epoch())
-                    || !snapshot.probedAfter(primary.since().purgedNanos(), lastReport)
+                    || !snapshot.probedAfter(primary.sinceNanos(MemberClock.PURGED), lastReport)
                     || !primary.received().covers(lastReport.received())) {
                 continue;
             }
@@ -189,7 +191,7 @@ final class MembershipRules {
         Position position =
                 lastReport.data().startVerified() && lastReport.data().isComplete() && !lastReport.mayBeClone(group)
                         ? group.committedPart(lastReport.received())
-                        : snapshot.barrierSince(primary.since().syncReplicasNanos())
+                        : snapshot.barrierSince(primary.sinceNanos(MemberClock.SYNC_REPLICAS))
                                 .position();
         return position == null ? null : position.toString();
     }
@@ -269,7 +271,7 @@ final class MembershipRules {
         // After a restore or a power loss, the position does not show everything that the member has acknowledged.
         boolean showsItsAcks =
                 lastReport.data().startVerified() && (lastReport.data().isComplete() || !group.isLosslessByAcks());
-        long dataNanos = lastReport.since().dataNanos();
+        long dataNanos = lastReport.sinceNanos(MemberClock.DATA);
         return !lastReport.mayBeClone(group)
                 && mayStopCounting(
                         snapshot,
@@ -329,7 +331,7 @@ final class MembershipRules {
         }
         // Promotion may have discarded transactions that it had received but could not apply.
         if (!primary.applied().covers(primary.received())
-                && !snapshot.probedAfter(primary.since().writableNanos(), primary)) {
+                && !snapshot.probedAfter(primary.sinceNanos(MemberClock.WRITABLE), primary)) {
             return new Skip("the position of " + group.primary() + " since it became writable is not known yet");
         }
         Fire settingsChange = checkElectableChanged(snapshot);
@@ -438,9 +440,7 @@ final class MembershipRules {
                 Math.max(
                         snapshot.observations().overridesSinceNanos(),
                         snapshot.observations().phaseSinceNanos()),
-                Math.max(
-                        snapshot.leadership().leaderSinceNanos(),
-                        primary.since().writableNanos()));
+                Math.max(snapshot.leadership().leaderSinceNanos(), primary.sinceNanos(MemberClock.WRITABLE)));
         return GoalPlanner.activeDonor(snapshot.adopted(), member, snapshot.reports()) != null
                 && snapshot.probedAfter(goalSentNanos, lastReport);
     }

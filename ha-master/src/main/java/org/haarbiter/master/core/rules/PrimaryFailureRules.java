@@ -3,6 +3,7 @@ package org.haarbiter.master.core.rules;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.HighWaterMarks;
+import org.haarbiter.master.core.observed.MemberClock;
 import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.Verdict.Block;
@@ -46,7 +47,7 @@ final class PrimaryFailureRules {
         // Any process may be unknown until it has answered its first probe.
         String cause = group.primary() + " was restarted, and its agent cannot manage it: "
                 + primary.report().detail();
-        long untilNanos = primary.since().stateNanos() + snapshot.heartbeatTimeoutNanos(group.primary());
+        long untilNanos = primary.sinceNanos(MemberClock.STATE) + snapshot.heartbeatTimeoutNanos(group.primary());
         return snapshot.nowNanos() < untilNanos
                 ? new Block(cause + "; waiting for its next probes", false, untilNanos)
                 : FailoverInitiator.startIfReady(snapshot, Trigger.PRIMARY_RESTARTED, cause);
@@ -105,7 +106,7 @@ final class PrimaryFailureRules {
         }
         long leaseNanos = Nanos.ofMillis(snapshot.settings().leaseMillis());
         long pausedSinceNanos = Math.min(
-                primary.since().stateNanos(),
+                primary.sinceNanos(MemberClock.STATE),
                 primary.arrivedNanos() - snapshot.positions().pausedNanos());
         // The fence then gives the server the rest of its lease.
         return FailoverInitiator.startUnlessPaused(

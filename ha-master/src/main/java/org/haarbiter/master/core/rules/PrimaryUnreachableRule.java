@@ -5,6 +5,7 @@ import java.util.List;
 import org.haarbiter.common.model.DurationFormat;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.MemberClock;
 import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.Verdict.Block;
@@ -66,8 +67,8 @@ final class PrimaryUnreachableRule {
             }
             // A partitioned agent fences its server when the lease expires, which stops new writes. If writes still
             // arrive after that, the agent is dead and the server is healthy.
-            long idleNanos =
-                    snapshot.nowNanos() - Math.max(lastReport.since().receivedNanos(), snapshot.leaseEndNanos(primary));
+            long idleNanos = snapshot.nowNanos()
+                    - Math.max(lastReport.sinceNanos(MemberClock.RECEIVED), snapshot.leaseEndNanos(primary));
             if (idleNanos < snapshot.heartbeatTimeoutNanos(primary)) {
                 return new Block(cause + "; but replica " + replica.name()
                         + " still receives data from its server, so only its agent may have failed");
@@ -109,7 +110,7 @@ final class PrimaryUnreachableRule {
             // A later heartbeat shows that the primary is only cut off from its replicas: see IsolatedPrimaryRule.
             if (lastReport != null
                     && lastReport.report().agentStatus().primaryUnreachableEpoch() == group.epoch()
-                    && lastReport.since().primaryUnreachableNanos() > primaryReport.arrivedNanos()) {
+                    && lastReport.sinceNanos(MemberClock.PRIMARY_UNREACHABLE) > primaryReport.arrivedNanos()) {
                 reporters.add(replica.name());
             }
         }

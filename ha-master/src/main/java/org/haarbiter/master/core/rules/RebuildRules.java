@@ -12,6 +12,7 @@ import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.MemberClock;
 import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.RebuildLimits;
 import org.haarbiter.master.core.observed.ReceivedReport;
@@ -269,7 +270,7 @@ public final class RebuildRules {
     }
 
     private static long lastChangeNanos(ReceivedReport lastReport) {
-        return Math.max(lastReport.since().stateNanos(), lastReport.since().receivedNanos());
+        return Math.max(lastReport.sinceNanos(MemberClock.STATE), lastReport.sinceNanos(MemberClock.RECEIVED));
     }
 
     /** The time since which this leader has sent the current goals to the out-of-sync members. */
@@ -458,8 +459,8 @@ public final class RebuildRules {
             return commandFailure;
         }
         // A change of state does not restart this timeout, or a server that keeps crashing would hold the slot forever.
-        long idleNanos = snapshot.nowNanos()
-                - Math.max(goalChangedNanos(snapshot), lastReport.since().transferNanos());
+        long idleNanos =
+                snapshot.nowNanos() - Math.max(goalChangedNanos(snapshot), lastReport.sinceNanos(MemberClock.TRANSFER));
         return idleNanos >= stallNanos(snapshot)
                 ? "no transfer is running, and it has not rejoined: it is " + snapshot.describe(member, lastReport)
                 : null;

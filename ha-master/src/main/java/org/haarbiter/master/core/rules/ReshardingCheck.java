@@ -7,6 +7,7 @@ import java.util.Objects;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ShardStatus;
 import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.MemberClock;
 import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.Verdict.Block;
@@ -34,7 +35,7 @@ final class ReshardingCheck {
 
     /** The verdict that delays the failover from a hung primary, whose fence would kill it; null if it may start. */
     static @Nullable Block delayKill(RedisClusterSnapshot cluster, ReceivedReport primary) {
-        return check(cluster, primary.since().stateNanos());
+        return check(cluster, primary.sinceNanos(MemberClock.STATE));
     }
 
     /** The verdict that delays the forced election of a failover; null if it may start. */

@@ -7,6 +7,7 @@ import org.haarbiter.common.model.ServerState;
 import org.haarbiter.master.core.observed.CommitBarrier;
 import org.haarbiter.master.core.observed.EligibilityCheck;
 import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.MemberClock;
 import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.Verdict.Fire;
@@ -37,7 +38,7 @@ final class SemiSyncRules {
         MemberReport report = primary.report();
         long timeoutNanos = Nanos.ofMillis(snapshot.settings().waits().syncReplicaTimeoutMillis());
         boolean tooFew = report.syncReplicas() >= 0 && report.syncReplicas() < required;
-        long shortfallNanos = tooFew ? snapshot.nowNanos() - primary.since().acksShortfallNanos() : 0;
+        long shortfallNanos = tooFew ? snapshot.nowNanos() - primary.sinceNanos(MemberClock.ACKS_SHORTFALL) : 0;
         long waitedNanos = Nanos.ofMillis(Math.max(0, report.waitingMillis()));
         if (!tooFew && waitedNanos == 0) {
             return new Skip(report.syncReplicas() + " sync replica(s) attached, " + required + " required");
@@ -60,7 +61,7 @@ final class SemiSyncRules {
                         < required;
         // Count from when the current required acks were first reported; earlier waits were caused by another value.
         if (!blockedByExits
-                && (snapshot.nowNanos() - primary.since().requiredAcksNanos() < timeoutNanos
+                && (snapshot.nowNanos() - primary.sinceNanos(MemberClock.REQUIRED_ACKS) < timeoutNanos
                         || Math.max(shortfallNanos, waitedNanos) < timeoutNanos)) {
             return new Skip(
                     evidence + "; the timeout is " + snapshot.settings().waits().syncReplicaTimeoutMillis() + " ms");
@@ -123,7 +124,7 @@ final class SemiSyncRules {
         return lastReport != null
                 && replica.ackRole() == AckRole.SYNC
                 && !snapshot.adopted().isRemote(replica)
-                && snapshot.nowNanos() - lastReport.since().ackRoleNanos()
+                && snapshot.nowNanos() - lastReport.sinceNanos(MemberClock.ACK_ROLE)
                         < snapshot.settings().waits().standInDelayNanos();
     }
 
@@ -198,7 +199,7 @@ final class SemiSyncRules {
             return new Skip("the latest probe of " + group.primary() + " is too old");
         }
         // Earlier commits may have waited for fewer acks, so the new number of replicas must have received them too.
-        long raisedNanos = Math.max(goalSentNanos, primary.since().requiredAcksNanos());
+        long raisedNanos = Math.max(goalSentNanos, primary.sinceNanos(MemberClock.REQUIRED_ACKS));
         CommitBarrier barrier = snapshot.barrierSince(raisedNanos);
         long caughtUp = snapshot.runningSyncReplicas().stream()
                 .filter(replica -> replica.report().receiving() && barrier.isReachedBy(replica))

@@ -10,6 +10,7 @@ import org.haarbiter.common.model.ClusterNode;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.MemberClock;
 import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.state.Group;
@@ -88,7 +89,7 @@ public final class ServingSelector {
         // replication may still fail.
         if (!wasHealthy
                 && !repointing
-                && (caughtUpNanos < lastReport.since().sourceNanos()
+                && (caughtUpNanos < lastReport.sinceNanos(MemberClock.SOURCE)
                         || !isWithin(
                                 snapshot, caughtUpNanos, snapshot.settings().readMaxLagMillis()))) {
             return false;

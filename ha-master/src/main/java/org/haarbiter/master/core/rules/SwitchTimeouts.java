@@ -2,6 +2,7 @@ package org.haarbiter.master.core.rules;
 
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.MemberClock;
 import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.state.Group;
@@ -47,7 +48,7 @@ final class SwitchTimeouts {
         // An agent reports a hang only after a timeout of its own.
         long elapsedNanos = unreachable
                 ? snapshot.nanosSinceHeartbeat(primary)
-                : snapshot.nowNanos() - lastReport.since().stateNanos() + configuredNanos(snapshot);
+                : snapshot.nowNanos() - lastReport.sinceNanos(MemberClock.STATE) + configuredNanos(snapshot);
         return elapsedNanos < timeoutNanos
                 ? primary + (unreachable ? " is unreachable" : " does not respond")
                         + ", but may only be overloaded: it gets " + timeoutNanos / 1_000_000 + " ms"

@@ -5,6 +5,7 @@ import java.util.TreeMap;
 import java.util.stream.Collectors;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.MemberClock;
 import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.Verdict.Fire;
@@ -155,9 +156,7 @@ final class SyncSetRule {
         }
         // It may have been fenced until the latest decision.
         long stoppedNanos = snapshot.nowNanos()
-                - Math.max(
-                        lastReport.since().replicatingNanos(),
-                        lastReport.since().ackRoleNanos());
+                - Math.max(lastReport.sinceNanos(MemberClock.REPLICATING), lastReport.sinceNanos(MemberClock.ACK_ROLE));
         return !lastReport.isReplicating()
                         && hasCurrentGoal(lastReport)
                         && stoppedNanos >= snapshot.settings().waits().standInDelayNanos()
@@ -178,8 +177,7 @@ final class SyncSetRule {
                     || !hasCurrentGoal(lastReport)) {
                 continue;
             }
-            if (MembershipRules.mayStopCounting(
-                    snapshot, replica, lastReport.since().ackRoleNanos())) {
+            if (MembershipRules.mayStopCounting(snapshot, replica, lastReport.sinceNanos(MemberClock.ACK_ROLE))) {
                 return change(
                         List.of(replica),
                         AckRole.ASYNC,
@@ -242,7 +240,7 @@ final class SyncSetRule {
         return lastReport != null
                 && lastReport.data().isComplete()
                 && snapshot.positions().caughtUpNanos(lastReport.applied())
-                        >= lastReport.since().sourceNanos();
+                        >= lastReport.sinceNanos(MemberClock.SOURCE);
     }
 
     private Fire change(List<Member> replicas, AckRole role, String cause) {

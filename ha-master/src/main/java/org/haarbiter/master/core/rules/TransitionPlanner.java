@@ -10,6 +10,7 @@ import org.haarbiter.common.model.ServerChange;
 import org.haarbiter.common.model.ServerChange.Method;
 import org.haarbiter.common.model.ServerChange.Purpose;
 import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.MemberClock;
 import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.LogEntry;
@@ -75,7 +76,7 @@ public final class TransitionPlanner {
         long settledNanos = snapshot.nowNanos() - RESUME_ACKS_NANOS;
         boolean settled = snapshot.observations().overridesSinceNanos() <= settledNanos
                 && snapshot.reports().values().stream()
-                        .allMatch(report -> report.since().stateNanos() <= settledNanos);
+                        .allMatch(report -> report.sinceNanos(MemberClock.STATE) <= settledNanos);
         // The task stays the same, so that the agents keep reporting its error.
         return settled
                 ? new NextStep(

@@ -9,6 +9,7 @@ import org.haarbiter.common.model.ReplicaConnections;
 import org.haarbiter.common.model.ReplicaConnections.Connection;
 import org.haarbiter.master.core.observed.CommitBarrier;
 import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.MemberClock;
 import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.Verdict.Fire;
@@ -75,7 +76,7 @@ final class UnmanagedAcksRule {
                 || !primary.report().ackStatus().replicas().known()) {
             return false;
         }
-        CommitBarrier barrier = snapshot.barrierSince(primary.since().syncReplicasNanos() + SETTLE_NANOS);
+        CommitBarrier barrier = snapshot.barrierSince(primary.sinceNanos(MemberClock.SYNC_REPLICAS) + SETTLE_NANOS);
         long caughtUp = snapshot.runningSyncReplicas().stream()
                 .filter(replica -> replica.report().receiving() && barrier.isReachedBy(replica))
                 .count();
@@ -112,7 +113,7 @@ final class UnmanagedAcksRule {
         if (!identified
                 && !logged
                 && primary != null
-                && primary.arrivedNanos() - primary.since().syncReplicasNanos() < UNIDENTIFIED_GRACE_NANOS) {
+                && primary.arrivedNanos() - primary.sinceNanos(MemberClock.SYNC_REPLICAS) < UNIDENTIFIED_GRACE_NANOS) {
             return null;
         }
         return Problem.critical(
@@ -169,7 +170,7 @@ final class UnmanagedAcksRule {
         return replica.report().agentStatus().acksDisabled()
                 && replica.report().receiving()
                 && (!snapshot.adopted().primaryTerm().unmanagedAcks().isEmpty()
-                        || primary.probedNanos() >= replica.since().ackRoleNanos() + SETTLE_NANOS);
+                        || primary.probedNanos() >= replica.sinceNanos(MemberClock.ACK_ROLE) + SETTLE_NANOS);
     }
 
     /** If the primary's agent could not identify the semi-sync clients: by how many they outnumber the group's replicas. */
