@@ -163,8 +163,7 @@ final class GroupProblemFinder {
         }
         boolean primaryWritable = observed.isPrimaryWritable() || observed.isPrimarySeenByReplica();
         if (!(group.phase() instanceof Phase.Steady)) {
-            boolean stuck =
-                    Views.millis(snapshot.nowNanos() - snapshot.observations().phaseSinceNanos()) >= STUCK_MILLIS;
+            boolean stuck = Views.millis(snapshot.phaseNanos()) >= STUCK_MILLIS;
             return stuck && !primaryWritable ? GroupState.DOWN : GroupState.SWITCHING;
         }
         if (!primaryWritable || observed.areCommitsBlocked()) {
@@ -225,8 +224,7 @@ final class GroupProblemFinder {
         if (!(group.phase() instanceof Phase.Steady)) {
             Explanation pending = observed.pendingRule();
             String message = "The switch to epoch " + group.epoch() + " has been in progress for "
-                    + Views.seconds(
-                            snapshot.nowNanos() - snapshot.observations().phaseSinceNanos())
+                    + Views.seconds(snapshot.phaseNanos())
                     + (pending == null || pending.reason().isEmpty() ? "" : ": " + pending.reason());
             Remedy remedy = pending == null ? Remedy.NONE : pending.remedy();
             if (remedy.equals(Remedy.NONE) && Views.millis(snapshot.phaseNanos()) < STUCK_MILLIS) {
@@ -404,9 +402,7 @@ final class GroupProblemFinder {
 
     /** Reports the replicas of a Redis primary that have had no agent for a while. */
     private void findUnmanagedReplicas(Group adoptedGroup, ReceivedReport primaryReport) {
-        long sinceNanos = Math.max(
-                primaryReport.sinceNanos(MemberClock.SYNC_REPLICAS),
-                snapshot.observations().phaseSinceNanos());
+        long sinceNanos = Math.max(primaryReport.sinceNanos(MemberClock.SYNC_REPLICAS), snapshot.phaseSinceNanos());
         if (Views.millis(snapshot.nowNanos() - sinceNanos) < UNMANAGED_GRACE_MILLIS) {
             return;
         }

@@ -202,10 +202,7 @@ final class GroupViewBuilder {
                 group == null ? 0 : group.epoch(),
                 group == null ? "none" : group.phase().kind().name().toLowerCase(Locale.ROOT),
                 phaseDetail(),
-                group == null
-                        ? 0
-                        : Views.millis(
-                                snapshot.nowNanos() - snapshot.observations().phaseSinceNanos()),
+                group == null ? 0 : Views.millis(snapshot.phaseNanos()),
                 observed.primary(),
                 new GroupView.Guarantees(
                         group == null ? "" : group.policy().describe(group.protocol()),

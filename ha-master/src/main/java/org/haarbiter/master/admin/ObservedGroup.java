@@ -243,7 +243,7 @@ final class ObservedGroup {
         if (!arbiter.isLeader()) {
             return null;
         }
-        Long grantedNanos = snapshot.observations().leaseGrantedNanos().get(member);
+        Long grantedNanos = snapshot.observations().leases().grantedNanos(member);
         boolean isPrimary = group != null && member.equals(group.primary());
         if (grantedNanos == null && !isPrimary) {
             return 0L;

@@ -13,24 +13,26 @@ import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.common.model.MemberReport;
-import org.haarbiter.common.model.Peer;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerChange.Purpose;
 import org.haarbiter.common.model.WindowedMax;
 import org.haarbiter.master.core.observed.AgentMetricsAddress;
+import org.haarbiter.master.core.observed.DnsProgress;
 import org.haarbiter.master.core.observed.EpochReports;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.HeartbeatFilter;
 import org.haarbiter.master.core.observed.HighWaterMarks;
 import org.haarbiter.master.core.observed.LeaderObservations;
 import org.haarbiter.master.core.observed.Leadership;
+import org.haarbiter.master.core.observed.LeaseLedger;
 import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.NodeReportAggregator;
 import org.haarbiter.master.core.observed.ObservedPrimary;
 import org.haarbiter.master.core.observed.PositionHistory;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.observed.RuleSettings;
+import org.haarbiter.master.core.observed.SwitchProgress;
 import org.haarbiter.master.core.observed.UnacceptedAgents;
 import org.haarbiter.master.core.observed.UnconnectedAgents;
 import org.haarbiter.master.core.rules.GoalPlanner;
@@ -48,7 +50,6 @@ import org.haarbiter.master.core.state.PolicyEntries;
 import org.haarbiter.master.core.state.ServingMembers;
 import org.haarbiter.master.core.state.SwitchEntries;
 import org.haarbiter.master.core.state.Transition;
-import org.haarbiter.master.core.state.Trigger;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -78,7 +79,8 @@ final class GroupTracker {
     /** The longest recent gap between each member's heartbeats, in ns. */
     private final LinkedHashMap<String, WindowedMax> heartbeatGaps = new LinkedHashMap<>();
 
-    private final TreeMap<String, Long> leaseGrantedNanos = new TreeMap<>();
+    private final LeaseLedger leases = new LeaseLedger();
+    private final SwitchProgress switchProgress = new SwitchProgress();
     private final PositionHistory history = new PositionHistory();
     private final HighWaterMarks highWaterMarks;
     private final SwitchTimes switchTimes = new SwitchTimes();
@@ -104,41 +106,13 @@ final class GroupTracker {
     private long clearedNanos = Long.MIN_VALUE;
 
     private long nextEvaluationNanos = Long.MAX_VALUE;
-    private long epoch = -1;
-    private @Nullable Phase phase;
-    private long phaseSinceNanos;
-
-    /** When a switchover was last aborted. */
-    private long abortedNanos = Long.MIN_VALUE;
-
-    private int abandonedPromotions;
-
-    /**
-     * Arrival time of the latest heartbeat whose response let the primary require fewer acks than desired, or the time
-     * at which the log lowered the required acks, whichever is later.
-     */
-    private long acksLoweredNanos = Long.MIN_VALUE;
-
-    private long peerDroppedNanos = Long.MIN_VALUE;
-
-    /** The lease peers in the latest goal of a primary. */
-    private List<Peer> sentPeers = List.of();
-
-    /** The latest time at which the log may have required acks for commits. */
-    private long semiSyncUntilNanos = Long.MIN_VALUE;
 
     /** The purpose whose plan an operator wants to see; null for none. */
     private @Nullable Purpose preview;
 
     private long previewRequestedNanos;
     private long overridesSinceNanos;
-    private long dnsEpoch;
-    private long dnsMicros;
-    private SortedSet<String> removedNames = Collections.emptySortedSet();
-
-    /** See {@link LeaderObservations#hookVeto}. */
-    private @Nullable String hookVeto;
-
+    private DnsProgress dns = DnsProgress.NONE;
     private long servingRejoinNanos = Long.MIN_VALUE / 2;
 
     GroupTracker(String name, RuleSettings settings) {
@@ -328,7 +302,6 @@ final class GroupTracker {
     }
 
     private void forgetReport(String member) {
-        // Keep leaseGrantedNanos: the member may still hold a lease.
         reports.remove(member);
         highWaterMarks.forget(member);
         clusterAggregators.remove(member);
@@ -368,12 +341,7 @@ final class GroupTracker {
         }
         observedPrimary = group == null ? observedPrimary.after(latest, reports.values()) : ObservedPrimary.NONE;
         if (group != null && member.equals(group.primary())) {
-            if (previous != null
-                    && !previous.report().agentStatus().switchoverRequest().isStop()
-                    && latest.report().agentStatus().switchoverRequest().isStop()) {
-                // A stop cannot wait for the retry delay of an earlier switchover.
-                abortedNanos = Long.MIN_VALUE;
-            }
+            switchProgress.onPrimaryReport(previous, latest);
             writeAvailability.onPrimaryReport(group, latest);
             confirmLogByPrimary(group);
             history.onPrimaryReport(latest, group);
@@ -604,46 +572,12 @@ final class GroupTracker {
         if (previous != null) {
             trackChanges(previous, group, nowNanos);
         }
-        if (group.commitsWait() || (previous == null ? !group.isJustAdopted() : previous.commitsWait())) {
-            semiSyncUntilNanos = nowNanos;
+        leases.onApplied(previous, group, nowNanos);
+        boolean phaseChanged = switchProgress.onApplied(previous, group, reports.get(group.primary()), nowNanos);
+        if (phaseChanged) {
+            switchTimes.onPhaseEntered(group.phase(), nowNanos);
         }
-        if (epoch == group.epoch() && group.phase().equals(phase)) {
-            return false;
-        }
-        if (epoch == group.epoch() && phase instanceof Phase.Sealing && group.phase() instanceof Phase.Sealing) {
-            // A catch-up has its own timeout, but belongs to the same failover.
-            phase = group.phase();
-            phaseSinceNanos = nowNanos;
-            return false;
-        }
-        boolean wasSwitchover =
-                phase instanceof Phase.Preparing || phase instanceof Phase.Draining || phase instanceof Phase.Electing;
-        // A stop has not had its own attempt yet, and cannot wait for the retry delay.
-        ReceivedReport primary = reports.get(group.primary());
-        boolean yieldedToStop = phase instanceof Phase.Preparing preparing
-                && preparing.trigger() != Trigger.AGENT_REQUEST
-                && primary != null
-                && primary.report().agentStatus().switchoverRequest().isStop();
-        if (wasSwitchover
-                && !yieldedToStop
-                && previous != null
-                && group.primary().equals(previous.primary())
-                && (group.phase() instanceof Phase.Steady || group.phase() instanceof Phase.Promoting)) {
-            abortedNanos = nowNanos;
-        }
-        if (group.phase() instanceof Phase.Steady) {
-            abandonedPromotions = 0;
-        } else if (phase instanceof Phase.Promoting && group.phase() instanceof Phase.Sealing) {
-            abandonedPromotions++;
-        }
-        epoch = group.epoch();
-        phase = group.phase();
-        phaseSinceNanos = nowNanos;
-        if (phase instanceof Phase.Preparing || phase instanceof Phase.Sealing) {
-            hookVeto = null;
-        }
-        switchTimes.onPhaseEntered(phase, nowNanos);
-        return true;
+        return phaseChanged;
     }
 
     private void trackChanges(Group previous, Group group, long nowNanos) {
@@ -653,15 +587,11 @@ final class GroupTracker {
                 forgetReport(member);
             }
         }
-        if (group.requiredAcks() < previous.requiredAcks()) {
-            acksLoweredNanos = Math.max(acksLoweredNanos, nowNanos);
-        }
         if (group.dns().serving().hasRejoinedSince(previous.dns().serving())) {
             servingRejoinNanos = nowNanos;
         }
         if (!previous.dns().classes().equals(group.dns().classes())) {
-            // The earlier verification does not apply to the new desired records.
-            removedNames = Collections.emptySortedSet();
+            dns = dns.withNamesChanged();
         }
         boolean rebuildOrdered = !group.members().equals(previous.members())
                 && group.members().values().stream().anyMatch(member -> member.donor() != null);
@@ -680,30 +610,16 @@ final class GroupTracker {
         // Another leader may have logged newer addresses.
         resolvedHosts.clear();
         backoff.reset();
-        leaseGrantedNanos.clear();
-        acksLoweredNanos = Long.MIN_VALUE;
+        leases.onLeaderStarted();
+        switchProgress.onLeaderStarted();
         switchTimes.clear();
-        hookVeto = null;
     }
 
     /** Records that a lease was granted in response to a heartbeat that arrived at this time. */
     void recordLeaseGrant(String member, Goal goal, long arrivedNanos) {
-        Group group = adopted;
-        // A shorter lease is recorded as a full one that began earlier. The first counts as full, because the
-        // member may still hold one from the arbiter cluster that the group has moved from.
-        long shortenedNanos =
-                leaseGrantedNanos.containsKey(member) ? Nanos.ofMillis(settings.leaseMillis() - goal.leaseMillis()) : 0;
-        leaseGrantedNanos.merge(member, arrivedNanos - shortenedNanos, Math::max);
-        if (goal.role().isElection()) {
-            return;
-        }
-        writeAvailability.onLeaseGranted(arrivedNanos);
-        if (!goal.peers().peers().containsAll(sentPeers)) {
-            peerDroppedNanos = Math.max(peerDroppedNanos, arrivedNanos);
-        }
-        sentPeers = goal.peers().peers();
-        if (group != null && goal.requiredAcks() < group.desiredAcks()) {
-            acksLoweredNanos = Math.max(acksLoweredNanos, arrivedNanos);
+        leases.onGranted(member, goal, adopted, settings, arrivedNanos);
+        if (!goal.role().isElection()) {
+            writeAvailability.onLeaseGranted(arrivedNanos);
         }
     }
 
@@ -751,13 +667,10 @@ final class GroupTracker {
 
     /** Records that every DNS server was verified to have the records of this epoch and none of the removed names. */
     void onDnsVerified(long verifiedEpoch, SortedSet<String> absentNames, long nowNanos) {
-        if (dnsEpoch < verifiedEpoch || !removedNames.equals(absentNames)) {
+        DnsProgress verified = dns.withVerified(verifiedEpoch, absentNames, switchTimes.microsSinceSelection(nowNanos));
+        if (!verified.equals(dns)) {
+            dns = verified;
             backoff.reset();
-        }
-        removedNames = Collections.unmodifiableSortedSet(new TreeSet<>(absentNames));
-        if (dnsEpoch < verifiedEpoch) {
-            dnsEpoch = verifiedEpoch;
-            dnsMicros = switchTimes.microsSinceSelection(nowNanos);
         }
     }
 
@@ -769,7 +682,7 @@ final class GroupTracker {
     }
 
     void onHookFinished(String veto) {
-        hookVeto = veto;
+        switchProgress.onHookFinished(veto);
     }
 
     /**
@@ -796,32 +709,26 @@ final class GroupTracker {
 
     /** The part of this tracker's state that is exposed to the rules. */
     LeaderObservations observations(long nowNanos) {
-        Group group = adopted;
-        ReceivedReport candidate =
-                group != null && phase instanceof Phase.Promoting ? reports.get(group.primary()) : null;
-        long writableNanos = group == null || candidate == null
-                ? nowNanos
-                : Math.min(nowNanos, candidate.writableSinceNanos(group.epoch()));
         return new LeaderObservations(
-                Collections.unmodifiableSortedMap(leaseGrantedNanos),
-                acksLoweredNanos,
-                peerDroppedNanos,
-                group != null && group.commitsWait() ? nowNanos : semiSyncUntilNanos,
+                leases,
+                switchProgress,
+                dns,
                 overridesSinceNanos,
-                phaseSinceNanos,
-                abortedNanos,
-                abandonedPromotions,
-                dnsEpoch,
-                dnsMicros,
-                removedNames,
-                hookVeto,
                 rejoinBackoff.nextRejoinNanos(),
-                group != null && phase instanceof Phase.Promoting
-                        ? switchTimes.durationsUntil(writableNanos)
-                        : switchTimes.durations(),
+                phaseMicros(nowNanos),
                 writeAvailability.detection(nowNanos),
                 unaccepted.addresses(),
                 kills.unlogged());
+    }
+
+    private SortedMap<String, Long> phaseMicros(long nowNanos) {
+        Group group = adopted;
+        if (group == null || !(group.phase() instanceof Phase.Promoting)) {
+            return switchTimes.durations();
+        }
+        ReceivedReport candidate = reports.get(group.primary());
+        return switchTimes.durationsUntil(
+                candidate == null ? nowNanos : Math.min(nowNanos, candidate.writableSinceNanos(group.epoch())));
     }
 
     /** See {@link Arbiter#goal}. */

@@ -225,7 +225,7 @@ final class MutantCatalog {
             mutant(
                     Script.SHORT_LEASE_EXPIRES,
                     "the leader grants a longer lease than it waits for",
-                    master("GroupTracker"),
+                    master("observed/LeaseLedger"),
                     "arrivedNanos - shortenedNanos",
                     "arrivedNanos - 3 * shortenedNanos"),
             mutant(
@@ -829,7 +829,7 @@ final class MutantCatalog {
             mutant(
                     "with accepted data loss, the leader does not wait for a slow primary to be fenced",
                     master("observed/GroupSnapshot"),
-                    "return observations.semiSyncUntilNanos() == Long.MIN_VALUE",
+                    "return semiSyncUntilNanos == Long.MIN_VALUE",
                     "return settings != null",
                     12_000),
             new Mutant(
@@ -845,7 +845,7 @@ final class MutantCatalog {
             mutant(
                     "the leader relies on acks that it has already told the primary not to require",
                     master("rules/SemiSyncRules"),
-                    "snapshot.observations().acksLoweredNanos() + 1,",
+                    "snapshot.observations().leases().acksLoweredNanos() + 1,",
                     "0,",
                     30_000),
             mutant(

@@ -427,7 +427,7 @@ public record GroupSnapshot(
      * Model rule: {@code NEW_LEADER_WAITS}.
      */
     public long leaseEndNanos(String member) {
-        Long grantedNanos = observations.leaseGrantedNanos().get(member);
+        Long grantedNanos = observations.leases().grantedNanos(member);
         long lastGrantNanos = grantedNanos == null
                 ? leadership.leaderSinceNanos()
                 : Math.max(grantedNanos, leadership.leaderSinceNanos());
@@ -444,12 +444,11 @@ public record GroupSnapshot(
      */
     public long fencedByNanos(String member) {
         long end = leaseEndNanos(member);
-        return observations.semiSyncUntilNanos() == Long.MIN_VALUE
+        long semiSyncUntilNanos = observations.leases().semiSyncUntilNanos(nowNanos);
+        return semiSyncUntilNanos == Long.MIN_VALUE
                 ? end
                 : Math.max(
-                        end,
-                        Math.min(end, observations.semiSyncUntilNanos() + settings.leaseWaitNanos())
-                                + settings.fenceWaitNanos());
+                        end, Math.min(end, semiSyncUntilNanos + settings.leaseWaitNanos()) + settings.fenceWaitNanos());
     }
 
     /**
@@ -632,7 +631,7 @@ public record GroupSnapshot(
         ReceivedReport candidate = reportOf(adopted().primary());
         return candidate == null
                 ? 0
-                : nowNanos - Math.max(observations.phaseSinceNanos(), candidate.sinceNanos(MemberClock.APPLIED));
+                : nowNanos - Math.max(phaseSinceNanos(), candidate.sinceNanos(MemberClock.APPLIED));
     }
 
     /** The latest time at which the primary may have accepted writes, including unreported ones. */
@@ -674,9 +673,7 @@ public record GroupSnapshot(
                 && leaseEnforced()
                 && !mayOutliveLease(adopted().primary());
         // Until the failover started, the server may have run without its agent, and so without a lease.
-        return awaited
-                ? Math.min(reportedNanos, Math.max(observations.phaseSinceNanos(), lastLeaseEndNanos()))
-                : reportedNanos;
+        return awaited ? Math.min(reportedNanos, Math.max(phaseSinceNanos(), lastLeaseEndNanos())) : reportedNanos;
     }
 
     /** When the primary's last lease ends or has ended. One from its peers counts until a failover has ended it. */
@@ -689,7 +686,7 @@ public record GroupSnapshot(
         }
         // A new leader assumes a renewal at its election, but there has been none since the failover started.
         return Math.max(
-                Math.min(endNanos, observations.phaseSinceNanos() + settings.leaseWaitNanos()),
+                Math.min(endNanos, phaseSinceNanos() + settings.leaseWaitNanos()),
                 peerLeaseExpired() ? peerLeaseEndNanos() : nowNanos);
     }
 
@@ -758,8 +755,13 @@ public record GroupSnapshot(
         return lastReport.report().acceptedTerm() == leadership.term();
     }
 
+    /** See {@link SwitchProgress#phaseSinceNanos}. */
+    public long phaseSinceNanos() {
+        return observations.switchProgress().phaseSinceNanos();
+    }
+
     public long phaseNanos() {
-        return nowNanos - observations.phaseSinceNanos();
+        return nowNanos - phaseSinceNanos();
     }
 
     /**

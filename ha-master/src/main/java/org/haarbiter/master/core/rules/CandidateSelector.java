@@ -78,7 +78,7 @@ final class CandidateSelector {
         GroupSnapshot snapshot = selection.snapshot();
         int hookMillis = snapshot.settings().hooks().failoverMillis();
         return selection.sealing().catchUp() == null
-                        && snapshot.observations().hookVeto() == null
+                        && snapshot.observations().switchProgress().hookVeto() == null
                         && snapshot.phaseNanos() < Nanos.ofMillis(hookMillis)
                 ? new Block("waiting up to " + hookMillis + " ms for the pre-switch hook")
                 : null;

@@ -55,7 +55,7 @@ final class CatchUpRules {
         if (addressProblem != null) {
             return abort(snapshot, candidate + " cannot be promoted: " + addressProblem);
         }
-        String veto = snapshot.observations().hookVeto();
+        String veto = snapshot.observations().switchProgress().hookVeto();
         if (veto != null && !veto.isEmpty()) {
             return abort(snapshot, veto);
         }

@@ -17,14 +17,15 @@ final class DnsRules {
     /** {@link Rule#DNS_PUBLISHED}. */
     static Verdict checkPublished(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
-        if (snapshot.observations().dnsEpoch() != group.epoch() || group.dns().publishedEpoch() >= group.epoch()) {
+        if (snapshot.observations().dns().verifiedEpoch() != group.epoch()
+                || group.dns().publishedEpoch() >= group.epoch()) {
             return new Skip(
                     group.dns().publishedEpoch() >= group.epoch()
                             ? "DNS shows epoch " + group.epoch()
                             : "DNS still shows epoch " + group.dns().publishedEpoch());
         }
         TreeMap<String, Long> durations =
-                new TreeMap<>(Map.of("dns", snapshot.observations().dnsMicros()));
+                new TreeMap<>(Map.of("dns", snapshot.observations().dns().publicationMicros()));
         return new Fire(
                 new DnsPublished(group.name(), group.epoch(), durations, snapshot.timestampMillis()),
                 "DNS shows epoch " + group.epoch());
@@ -38,7 +39,7 @@ final class DnsRules {
             if (entry.getValue().target() != TrafficClass.Target.NONE) {
                 continue;
             }
-            if (snapshot.observations().removedNames().contains(entry.getKey())) {
+            if (snapshot.observations().dns().removedNames().contains(entry.getKey())) {
                 return new Fire(
                         new DnsEntries.TrafficClassDeleted(group.name(), entry.getKey(), snapshot.timestampMillis()),
                         "no DNS server has records for '" + entry.getKey() + "' any more");

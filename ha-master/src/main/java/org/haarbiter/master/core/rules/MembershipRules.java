@@ -437,9 +437,7 @@ final class MembershipRules {
     private static boolean hasReceivedRebuildGoal(
             GroupSnapshot snapshot, Member member, ReceivedReport lastReport, ReceivedReport primary) {
         long goalSentNanos = Math.max(
-                Math.max(
-                        snapshot.observations().overridesSinceNanos(),
-                        snapshot.observations().phaseSinceNanos()),
+                Math.max(snapshot.observations().overridesSinceNanos(), snapshot.phaseSinceNanos()),
                 Math.max(snapshot.leadership().leaderSinceNanos(), primary.sinceNanos(MemberClock.WRITABLE)));
         return GoalPlanner.activeDonor(snapshot.adopted(), member, snapshot.reports()) != null
                 && snapshot.probedAfter(goalSentNanos, lastReport);

@@ -34,7 +34,7 @@ final class PeerLeaseRule {
         // The reported list is outdated if a goal without the peer may have followed it. Model rules: PEER_KNOWN_FIRST
         // and LIST_AFTER_PROBE.
         long goalSentNanos = Math.max(
-                snapshot.observations().peerDroppedNanos() + 1,
+                snapshot.observations().leases().peerDroppedNanos() + 1,
                 snapshot.leadership().leaderSinceNanos());
         List<String> confirmed = snapshot.probedAfter(goalSentNanos, primary)
                 ? primary.report().peerLeaseStatus().peerNames()

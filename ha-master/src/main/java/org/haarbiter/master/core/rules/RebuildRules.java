@@ -276,9 +276,7 @@ public final class RebuildRules {
     /** The time since which this leader has sent the current goals to the out-of-sync members. */
     private static long goalChangedNanos(GroupSnapshot snapshot) {
         return Math.max(
-                Math.max(
-                        snapshot.observations().overridesSinceNanos(),
-                        snapshot.observations().phaseSinceNanos()),
+                Math.max(snapshot.observations().overridesSinceNanos(), snapshot.phaseSinceNanos()),
                 snapshot.leadership().leaderSinceNanos());
     }
 

@@ -45,7 +45,7 @@ final class ReshardingCheck {
         ShardStatus own = primaryStatus(cluster.own());
         return own != null && !own.persistent()
                 ? null
-                : check(cluster, cluster.own().observations().phaseSinceNanos());
+                : check(cluster, cluster.own().phaseSinceNanos());
     }
 
     /** The primary had stopped responding by {@code failedNanos}. */

@@ -188,7 +188,7 @@ final class SemiSyncRules {
         int targetAcks = Math.min(primary.report().requiredAcks(), group.desiredAcks());
         // An agent that was told to lower the acks may still do so, until it probes after a later response.
         long goalSentNanos = Math.max(
-                snapshot.observations().acksLoweredNanos() + 1,
+                snapshot.observations().leases().acksLoweredNanos() + 1,
                 snapshot.leadership().leaderSinceNanos());
         if (!snapshot.probedAfter(goalSentNanos, primary)) {
             return new Skip(group.primary() + " is not yet known to have applied its latest goal");

@@ -90,7 +90,8 @@ public final class ShardElections {
         Group group = snapshot.adopted();
         boolean leased = isLeased(snapshot);
         int hookMillis = snapshot.settings().hooks().failoverMillis();
-        if (snapshot.observations().hookVeto() == null && snapshot.phaseNanos() < Nanos.ofMillis(hookMillis)) {
+        if (snapshot.observations().switchProgress().hookVeto() == null
+                && snapshot.phaseNanos() < Nanos.ofMillis(hookMillis)) {
             return new Block("waiting up to " + hookMillis + " ms for the pre-switch hook");
         }
 

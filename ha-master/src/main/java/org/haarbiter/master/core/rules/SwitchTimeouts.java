@@ -28,7 +28,7 @@ final class SwitchTimeouts {
      */
     static int factor(GroupSnapshot snapshot, boolean progressing) {
         boolean late = snapshot.heartbeatTimeoutNanos(snapshot.adopted().primary()) > configuredNanos(snapshot);
-        int retries = Math.min(snapshot.observations().abandonedPromotions(), MAX_FACTOR);
+        int retries = Math.min(snapshot.observations().switchProgress().abandonedPromotions(), MAX_FACTOR);
         return Math.min(MAX_FACTOR, (progressing || late ? SLOW_FACTOR : 1) << retries);
     }
 

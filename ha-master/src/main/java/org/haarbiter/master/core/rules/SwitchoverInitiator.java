@@ -213,7 +213,7 @@ public final class SwitchoverInitiator {
     static @Nullable String retryDelay(GroupSnapshot snapshot) {
         long retryNanos = Nanos.ofMillis(
                 (long) RETRY_DRAIN_TIMEOUTS * snapshot.settings().waits().drainTimeoutMillis());
-        long abortedNanos = snapshot.observations().abortedNanos();
+        long abortedNanos = snapshot.observations().switchProgress().abortedNanos();
         return abortedNanos != Long.MIN_VALUE && snapshot.nowNanos() - abortedNanos < retryNanos
                 ? "a switchover was just aborted and will be retried " + retryNanos / 1_000_000_000 + " s after that"
                 : null;

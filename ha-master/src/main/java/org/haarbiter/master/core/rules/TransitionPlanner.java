@@ -419,7 +419,7 @@ public final class TransitionPlanner {
                     : blocked(MAX_SWITCHOVERS + " switchovers were attempted (hactl log " + group.name()
                             + " shows why they were aborted)");
         }
-        if (snapshot.observations().abortedNanos() > snapshot.nowNanos() - SWITCHOVER_RETRY_NANOS) {
+        if (snapshot.observations().switchProgress().abortedNanos() > snapshot.nowNanos() - SWITCHOVER_RETRY_NANOS) {
             return waiting("the switchover was aborted, and will be retried");
         }
         CommandOutcome outcome = SwitchoverInitiator.validateIgnoringLag(
