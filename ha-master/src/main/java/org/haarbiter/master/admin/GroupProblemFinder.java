@@ -363,7 +363,7 @@ final class GroupProblemFinder {
             ReceivedReport lastReport = reports.get(replica.name());
             String lagViolation = lastReport == null || adoptedGroup.durability() != Durability.BOUNDED
                     ? null
-                    : snapshot.lagLimitViolation(lastReport);
+                    : snapshot.lossBound().lagLimitViolation(lastReport);
             if (lagViolation != null) {
                 problems.add(Problem.warning(
                                 ProblemCode.REPLICATION_LAG_HIGH,

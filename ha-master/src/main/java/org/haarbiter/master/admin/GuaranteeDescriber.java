@@ -292,7 +292,8 @@ final class GuaranteeDescriber {
         StringBuilder text = new StringBuilder();
         for (Member replica : observed.reachableReplicas()) {
             ReceivedReport lastReport = reports.get(replica.name());
-            String lagViolation = lastReport == null ? null : snapshot.lagLimitViolation(lastReport);
+            String lagViolation =
+                    lastReport == null ? null : snapshot.lossBound().lagLimitViolation(lastReport);
             if (lagViolation != null) {
                 text.append("; now ").append(lagViolation);
             }

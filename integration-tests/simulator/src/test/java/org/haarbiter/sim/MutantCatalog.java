@@ -137,7 +137,7 @@ final class MutantCatalog {
                     SeedRange.ELASTICSEARCH,
                     "an Elasticsearch cluster is selected with an old end of the stream",
                     LOST_WRITE,
-                    master("observed/GroupSnapshot"),
+                    master("observed/LossBound"),
                     "sawSourceAfter(fencedSinceNanos());",
                     "sawSourceAfter(Long.MIN_VALUE);"),
             mutant(
@@ -408,9 +408,9 @@ final class MutantCatalog {
                     Script.PEER_LEASE_OUTLASTS_LAG_LIMIT,
                     "a replica's lag ends with the leader's last lease, although peers have renewed it",
                     InvariantChecker.BEYOND_BOUND,
-                    master("observed/GroupSnapshot"),
+                    master("observed/LossBound"),
                     "endNanos = lastLeaseEndNanos();",
-                    "endNanos = leaseEndNanos(current.primary());"),
+                    "endNanos = leases.leaseEndNanos(current.primary());"),
             mutant(
                     Script.ADVANCED_ASYNC_REPLICA_APPLIES_SLOWLY,
                     "every sealed replica of a group without acks counts as the most advanced",
@@ -603,9 +603,9 @@ final class MutantCatalog {
             mutant(
                     Script.LEADER_CHANGES,
                     "a new leader does not wait for the previous leader's leases to expire",
-                    master("observed/GroupSnapshot"),
-                    "grantedNanos == null ? leadership.leaderSinceNanos() : Math.max(grantedNanos, leadership.leaderSinceNanos())",
-                    "grantedNanos == null ? leadership.leaderSinceNanos() - settings.leaseWaitNanos() : grantedNanos"),
+                    master("observed/LeaseEvidence"),
+                    "grantedNanos == null ? electedNanos : Math.max(grantedNanos, electedNanos)",
+                    "grantedNanos == null ? electedNanos - snapshot.settings().leaseWaitNanos() : grantedNanos"),
             mutant(
                     "the leader waits only half a lease period",
                     master("observed/RuleSettings"),
@@ -754,19 +754,19 @@ final class MutantCatalog {
                     12_000),
             mutant(
                     "the leader assumes that the old primary's lease has expired",
-                    master("observed/GroupSnapshot"),
+                    master("observed/LeaseEvidence"),
                     "return leaseEnforced() && fenceDeadlinePassed(primary) && peerLeaseExpired()",
                     "return primary != null",
                     12_000),
             mutant(
                     "the leader ignores peer leases",
-                    master("observed/GroupSnapshot"),
+                    master("observed/LeaseEvidence"),
                     "return leaseEnforced() && fenceDeadlinePassed(primary) && peerLeaseExpired()",
                     "return leaseEnforced() && fenceDeadlinePassed(primary)",
                     12_000),
             mutant(
                     "the leader does not wait for a granted peer lease to expire",
-                    master("observed/GroupSnapshot"),
+                    master("observed/LeaseEvidence"),
                     "&& !lastReport.report().peerLeaseStatus().leaseGranted()) {",
                     "&& lastReport.report() != null) {",
                     12_000));
@@ -828,9 +828,9 @@ final class MutantCatalog {
                     30_000),
             mutant(
                     "with accepted data loss, the leader does not wait for a slow primary to be fenced",
-                    master("observed/GroupSnapshot"),
+                    master("observed/LeaseEvidence"),
                     "return semiSyncUntilNanos == Long.MIN_VALUE",
-                    "return settings != null",
+                    "return snapshot != null",
                     12_000),
             new Mutant(
                     "a primary that requires no acks gets the fencing grace period",
@@ -900,7 +900,7 @@ final class MutantCatalog {
                     12_000),
             mutant(
                     "a replica beyond the lag limit of a bounded group is promoted",
-                    master("observed/GroupSnapshot"),
+                    master("observed/LossBound"),
                     "if (policy.maxLagMillis() > 0\n",
                     "if (policy.maxLagMillis() < 0\n",
                     12_000),

@@ -396,7 +396,7 @@ final class SwitchCommands {
             return CommandOutcome.rejected(shardBlocker);
         }
 
-        String unleasedWriter = snapshot.unleasedWriter();
+        String unleasedWriter = snapshot.leases().unleasedWriter();
         if (unleasedWriter != null) {
             return CommandOutcome.rejected(unleasedWriter + " (start its agent)");
         }

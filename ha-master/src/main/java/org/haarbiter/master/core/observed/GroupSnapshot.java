@@ -9,13 +9,11 @@ import java.util.TreeSet;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
-import org.haarbiter.common.model.ClusterNode;
 import org.haarbiter.common.model.DurationFormat;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.StateCause;
-import org.haarbiter.common.model.position.Position;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.ConsecutiveFailovers;
@@ -24,7 +22,6 @@ import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.GroupTombstone;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.Pause;
-import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.RebuildPolicy;
 import org.haarbiter.master.core.state.RegisteredGroup;
@@ -422,205 +419,14 @@ public record GroupSnapshot(
         return lastReport != null && isFresh(member) && lastReport.report().state() == expected;
     }
 
-    /**
-     * The time by which the latest lease that the member can hold has certainly expired, on this master's clock.
-     * Model rule: {@code NEW_LEADER_WAITS}.
-     */
-    public long leaseEndNanos(String member) {
-        Long grantedNanos = observations.leases().grantedNanos(member);
-        long lastGrantNanos = grantedNanos == null
-                ? leadership.leaderSinceNanos()
-                : Math.max(grantedNanos, leadership.leaderSinceNanos());
-        return lastGrantNanos + settings.leaseWaitNanos();
+    /** What this snapshot proves about the primary's leases. */
+    public LeaseEvidence leases() {
+        return new LeaseEvidence(this);
     }
 
-    public boolean leaseExpired(String member) {
-        return nowNanos >= leaseEndNanos(member);
-    }
-
-    /**
-     * The time by which a member whose lease expires is certainly fenced. Fencing takes longer if commits wait for acks
-     * under the latest goal that its agent can have accepted.
-     */
-    public long fencedByNanos(String member) {
-        long end = leaseEndNanos(member);
-        long semiSyncUntilNanos = observations.leases().semiSyncUntilNanos(nowNanos);
-        return semiSyncUntilNanos == Long.MIN_VALUE
-                ? end
-                : Math.max(
-                        end, Math.min(end, semiSyncUntilNanos + settings.leaseWaitNanos()) + settings.fenceWaitNanos());
-    }
-
-    /**
-     * True if lease expiry does not fence the member. A clustered member is fenced by the agent of its elected node.
-     * Until that agent is known to have done so, other active nodes may elect another node.
-     */
-    public boolean mayOutliveLease(String member) {
-        ReceivedReport lastReport = reports.get(member);
-        ClusterNode node = lastReport == null ? null : lastReport.report().node();
-        boolean fenced = lastReport != null
-                && node != null
-                && node.elected()
-                && isFresh(member)
-                && !lastReport.report().writable();
-        return activeClusters.contains(member) && !fenced;
-    }
-
-    /**
-     * True if the previous epoch's primary has no peer lease and cannot get one. It needs a grant from all its peers,
-     * and one of them has persisted the current epoch and has no unexpired grant.
-     * Model rules: {@code WAIT_FOR_PEERS}, {@code WAIT_FOR_GRANT}, {@code EPOCH_ON_DISK}.
-     */
-    boolean peerLeaseExpired() {
-        return peerLeaseEndNanos() != Long.MAX_VALUE;
-    }
-
-    /** Since when {@link #peerLeaseExpired} is known to be true; {@link Long#MAX_VALUE} if it is not. */
-    private long peerLeaseEndNanos() {
-        Group current = adopted();
-        long endNanos = current.peers().isEmpty() ? Long.MIN_VALUE : Long.MAX_VALUE;
-        for (String peer : current.peers()) {
-            ReceivedReport lastReport = reports.get(peer);
-            if (lastReport != null
-                    && lastReport.report().peerLeaseStatus().persistedEpoch() >= current.epoch()
-                    && !lastReport.report().peerLeaseStatus().leaseGranted()) {
-                endNanos = Math.min(endNanos, lastReport.sinceNanos(MemberClock.PEER_LEASE));
-            }
-        }
-        return endNanos;
-    }
-
-    /** True if the member's agent has an address for peer lease requests. */
-    public boolean acceptsPeerRequests(String member) {
-        ReceivedReport lastReport = reports.get(member);
-        return lastReport != null && lastReport.report().peerLeaseStatus().agent() != null;
-    }
-
-    /** True if the member's lease has expired and its agent has had time to fence it. */
-    public boolean fenceDeadlinePassed(String member) {
-        return nowNanos >= fencedByNanos(member);
-    }
-
-    /**
-     * A peer that recently granted a lease to the agent of a writable primary. Null if no peer received a request, or
-     * if any reachable peer did not: a primary sends its request to all of them.
-     */
-    @Nullable
-    public String leaseGrantingPeer() {
-        String grantor = null;
-        for (String peer : adopted().peers()) {
-            ReceivedReport lastReport = reports.get(peer);
-            if (lastReport == null
-                    || !isFresh(peer)
-                    || lastReport.report().acceptedEpoch() != adopted().epoch()) {
-                continue;
-            }
-            long requestedMillisAgo = lastReport.report().peerLeaseStatus().lastRequestMillis();
-            if (requestedMillisAgo < 0
-                    || requestedMillisAgo + reportAgeMillis(lastReport) >= settings.heartbeatTimeoutMillis()) {
-                return null;
-            }
-            grantor = peer;
-        }
-        return grantor;
-    }
-
-    /**
-     * Describes how the candidate may exceed a bounded policy's lag limits, which forbids its automatic promotion; null
-     * if it is within them.
-     */
-    public @Nullable String lagLimitViolation(ReceivedReport candidate) {
-        return lagLimitViolation(candidate, 0);
-    }
-
-    /** As {@link #lagLimitViolation(ReceivedReport)}, if the primary could accept writes for this much longer. */
-    public @Nullable String lagLimitViolation(ReceivedReport candidate, long delayNanos) {
-        Policy policy = adopted().policy();
-        Position newest = positions.newest();
-        String member = candidate.report().member();
-        if (newest == null) {
-            return "the lag of " + member + " is unknown: this master has received no report from a writable primary";
-        }
-        long caughtUpNanos = positions.lagStartNanos(candidate.received());
-        long writesEndNanos = lastPossibleWriteNanos() + delayNanos;
-        if (policy.maxLagMillis() > 0
-                && (caughtUpNanos == Long.MIN_VALUE
-                        || writesEndNanos - caughtUpNanos > Nanos.ofMillis(policy.maxLagMillis()))) {
-            return member
-                    + (caughtUpNanos == Long.MIN_VALUE
-                            ? " was never seen caught up with the primary"
-                            : " may be missing the writes of the last "
-                                    + DurationFormat.format((writesEndNanos - caughtUpNanos) / 1_000_000))
-                    + " (the limit is " + policy.maxLagMillis() + " ms)";
-        }
-        long missing = newest.countAheadOf(candidate.received());
-        return policy.maxLagTransactions() > 0 && missing > policy.maxLagTransactions()
-                ? member + " is missing " + missing + " "
-                        + adopted().protocol().unit() + " that the primary reported (the limit is "
-                        + policy.maxLagTransactions() + ")"
-                : null;
-    }
-
-    /**
-     * The time since which the old primary of a switch has certainly accepted no writes: it exited, was fenced, or its
-     * lease expired. Valid only after {@code CandidateSelector} has established that.
-     */
-    long fencedSinceNanos() {
-        String primary = adopted().primary();
-        ReceivedReport lastReport = reports.get(primary);
-        boolean fenced = lastReport != null
-                && !lastReport.report().writable()
-                && (primaryExited()
-                        || lastReport.report().fencedEpoch() == adopted().epoch());
-        return lastReport != null && fenced ? lastReport.sinceNanos(MemberClock.FENCED) : leaseEndNanos(primary);
-    }
-
-    /**
-     * True if the member is known to have read the stream's end position after the primary stopped writing.
-     *
-     * @param candidate a member of a group with stream positions
-     */
-    public boolean hasReadEndOfStream(ReceivedReport candidate) {
-        return reportedInCurrentTerm(candidate) && candidate.sawSourceAfter(fencedSinceNanos());
-    }
-
-    /**
-     * True if the primary's agent fences the primary when its lease expires. A primary that was writable before
-     * adoption stays writable until its agent learns of the adoption.
-     */
-    private boolean leaseEnforced() {
-        ReceivedReport lastReport = reportOf(adopted().primary());
-        return adopted().history().membership().leaseEverGranted()
-                || (lastReport != null
-                        && lastReport.report().acceptedEpoch()
-                                >= adopted().history().membership().firstEpoch());
-    }
-
-    /**
-     * The reason why the primary of a recently adopted group cannot be replaced yet; null if it can. If commits wait
-     * for acks, the lossless proof does not depend on lease expiry. Without that proof, an operator would be asked to
-     * accept data loss, not split brain.
-     */
-    @Nullable
-    public String unleasedWriter() {
-        return isUnreachable(adopted().primary()) ? neverLeasedReason() : null;
-    }
-
-    /** Like {@link #unleasedWriter}, but for use before the primary is known to be unreachable. */
-    @Nullable
-    public String neverLeasedReason() {
-        Group current = adopted();
-        boolean provable = current.isLosslessByAcks() && current.requiredAcks() > 0;
-        return !leaseEnforced() && !provable
-                ? current.primary() + " has not reported since its adoption: it may be accepting writes"
-                        + " without a lease that could expire"
-                : null;
-    }
-
-    /** True if the primary has no lease left and its agent has had time to fence it. */
-    public boolean fencedByLeaseExpiry() {
-        String primary = adopted().primary();
-        return leaseEnforced() && fenceDeadlinePassed(primary) && peerLeaseExpired() && !mayOutliveLease(primary);
+    /** What this snapshot proves about the writes that a candidate may lack. */
+    public LossBound lossBound() {
+        return new LossBound(this);
     }
 
     /**
@@ -632,62 +438,6 @@ public record GroupSnapshot(
         return candidate == null
                 ? 0
                 : nowNanos - Math.max(phaseSinceNanos(), candidate.sinceNanos(MemberClock.APPLIED));
-    }
-
-    /** The latest time at which the primary may have accepted writes, including unreported ones. */
-    private long lastPossibleWriteNanos() {
-        Group current = adopted();
-        ReceivedReport lastReport = reports.get(current.primary());
-        if (lastReport == null) {
-            return lastLeaseEndNanos();
-        }
-        long endNanos;
-        if (primaryExited()) {
-            endNanos = processEndNanos(lastReport.sinceNanos(MemberClock.STATE));
-        } else if (!isFresh(current.primary())) {
-            endNanos = lastLeaseEndNanos();
-        } else if (primaryRestarted() && !lastReport.report().writable()) {
-            // A restarted server starts read-only, so its later reports do not imply later writes.
-            endNanos = processEndNanos(lastReport.sinceNanos(MemberClock.FENCED));
-        } else {
-            endNanos = lastReport.arrivedNanos();
-        }
-        if (lastReport.mayBeClone(current)) {
-            // Its original may write until the lease ends, unless its own agent has reported its exit.
-            long exitNanos = positions.exitNanos(current);
-            return exitNanos == Long.MAX_VALUE ? Math.max(endNanos, lastLeaseEndNanos()) : processEndNanos(exitNanos);
-        }
-        // The fence is final, whatever happens to the server afterwards.
-        return current.phase() instanceof Phase.Sealing && lastReport.isFenced(current.epoch())
-                ? Math.min(endNanos, lastReport.sinceNanos(MemberClock.FENCED_EPOCH))
-                : endNanos;
-    }
-
-    /**
-     * When the writes of a primary ended whose exit or restart was first reported at this time. A report that arrives while a failover waits
-     * for it must not rule out the replicas that would have replaced it had it stayed away.
-     */
-    private long processEndNanos(long reportedNanos) {
-        boolean awaited = adopted().phase() instanceof Phase.Sealing sealing
-                && sealing.trigger() == Trigger.PRIMARY_UNREACHABLE
-                && leaseEnforced()
-                && !mayOutliveLease(adopted().primary());
-        // Until the failover started, the server may have run without its agent, and so without a lease.
-        return awaited ? Math.min(reportedNanos, Math.max(phaseSinceNanos(), lastLeaseEndNanos())) : reportedNanos;
-    }
-
-    /** When the primary's last lease ends or has ended. One from its peers counts until a failover has ended it. */
-    private long lastLeaseEndNanos() {
-        long endNanos = leaseEndNanos(adopted().primary());
-        if (!(adopted().phase() instanceof Phase.Sealing)) {
-            // Counting only reported grants would allow a failover at the end of a long network outage of the whole
-            // group, or from a server whose agent was stopped long ago.
-            return adopted().peers().isEmpty() ? endNanos : Math.max(endNanos, nowNanos);
-        }
-        // A new leader assumes a renewal at its election, but there has been none since the failover started.
-        return Math.max(
-                Math.min(endNanos, phaseSinceNanos() + settings.leaseWaitNanos()),
-                peerLeaseExpired() ? peerLeaseEndNanos() : nowNanos);
     }
 
     /** The remaining cooldown before an automatic failover with this trigger, in ms; 0 if there is none. */
@@ -823,7 +573,7 @@ public record GroupSnapshot(
                         : lastReport.received().abbreviated());
     }
 
-    private long reportAgeMillis(ReceivedReport lastReport) {
+    long reportAgeMillis(ReceivedReport lastReport) {
         return (nowNanos - lastReport.arrivedNanos()) / 1_000_000;
     }
 }

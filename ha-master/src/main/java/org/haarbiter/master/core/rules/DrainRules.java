@@ -83,7 +83,7 @@ final class DrainRules {
         ReceivedReport best = CandidateRanking.best(snapshot, ready);
         if (group.durability() == Durability.LOSSLESS && group.protocol().streamed()) {
             // The last acknowledged writes may exist only in the stream.
-            return snapshot.hasReadEndOfStream(best)
+            return snapshot.lossBound().hasReadEndOfStream(best)
                     ? SelectionEntry.select(
                             snapshot,
                             best,

@@ -65,7 +65,7 @@ final class FailoverInitiator {
         return snapshot.runningReplicas().stream()
                 .anyMatch(replica -> candidates.contains(replica.report().member())
                         && (durability != Durability.BOUNDED
-                                || snapshot.lagLimitViolation(replica, delayNanos) == null));
+                                || snapshot.lossBound().lagLimitViolation(replica, delayNanos) == null));
     }
 
     /** Starts a failover only if it could succeed: enough replicas can be sealed, or one can be promoted. */

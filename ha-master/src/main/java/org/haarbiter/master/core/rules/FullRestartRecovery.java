@@ -259,7 +259,7 @@ final class FullRestartRecovery {
     private static boolean keptRunning(GroupSnapshot snapshot, ReceivedReport candidate) {
         return candidate.data().isComplete()
                 && (snapshot.adopted().durability() != Durability.BOUNDED
-                        || snapshot.lagLimitViolation(candidate) == null);
+                        || snapshot.lossBound().lagLimitViolation(candidate) == null);
     }
 
     private static boolean isWithinLimit(Policy policy, long lostMillis) {

@@ -202,7 +202,7 @@ public final class LogRecovery {
     public static @Nullable String otherWriter(GroupSnapshot snapshot, ReceivedReport target) {
         Group group = snapshot.group();
         String name = target.report().member();
-        if (group != null && !group.primary().equals(name) && !snapshot.fenceDeadlinePassed(group.primary())) {
+        if (group != null && !group.primary().equals(name) && !snapshot.leases().fenceDeadlinePassed(group.primary())) {
             return "the lease of " + group.primary() + " has not expired yet";
         }
         if (target.report().writableEpoch() == 0) {

@@ -18,21 +18,21 @@ final class OldPrimaryFenceCheck {
     /** The reason why the old primary may be writable, for use when {@link #fenceProof} returns null. */
     static String mayBeWritableReason(GroupSnapshot snapshot) {
         String primary = snapshot.adopted().primary();
-        String unleasedWriter = snapshot.neverLeasedReason();
+        String unleasedWriter = snapshot.leases().neverLeasedReason();
         if (unleasedWriter != null) {
             return unleasedWriter;
         }
-        if (!snapshot.leaseExpired(primary)) {
-            return "its lease expires in " + (snapshot.leaseEndNanos(primary) - snapshot.nowNanos()) / 1_000_000
-                    + " ms";
+        if (!snapshot.leases().leaseExpired(primary)) {
+            return "its lease expires in "
+                    + (snapshot.leases().leaseEndNanos(primary) - snapshot.nowNanos()) / 1_000_000 + " ms";
         }
-        if (snapshot.mayOutliveLease(primary)) {
+        if (snapshot.leases().mayOutliveLease(primary)) {
             return "its lease has expired, but some of its nodes are active; once they elect a node, they accept writes"
                     + " until that node's agent fences the cluster (start the agents of its nodes, or stop the nodes)";
         }
-        if (!snapshot.fenceDeadlinePassed(primary)) {
+        if (!snapshot.leases().fenceDeadlinePassed(primary)) {
             return "its lease has expired, and its agent has another "
-                    + (snapshot.fencedByNanos(primary) - snapshot.nowNanos()) / 1_000_000
+                    + (snapshot.leases().fencedByNanos(primary) - snapshot.nowNanos()) / 1_000_000
                     + " ms to fence it, because its commits wait for acknowledgements";
         }
         return "it may hold a peer lease: one of "
@@ -78,6 +78,6 @@ final class OldPrimaryFenceCheck {
         if (notClone && primaryReport != null && primaryReport.isFenced(group.epoch())) {
             return primary + " is fenced";
         }
-        return snapshot.fencedByLeaseExpiry() ? "the lease of " + primary + " has expired" : null;
+        return snapshot.leases().fencedByLeaseExpiry() ? "the lease of " + primary + " has expired" : null;
     }
 }

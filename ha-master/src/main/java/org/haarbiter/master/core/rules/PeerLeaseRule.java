@@ -26,7 +26,7 @@ final class PeerLeaseRule {
         // includes these peers.
         boolean firstList = group.peers().isEmpty()
                 && snapshot.settings().onQuorumLoss() == QuorumLossPolicy.PEER_LEASE
-                && desiredPeers.stream().allMatch(snapshot::acceptsPeerRequests);
+                && desiredPeers.stream().allMatch(snapshot.leases()::acceptsPeerRequests);
         if (!firstList && snapshot.replicasAttaching()) {
             return new Skip("waiting for replicas to attach to " + group.primary());
         }

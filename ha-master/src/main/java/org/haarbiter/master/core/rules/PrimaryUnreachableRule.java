@@ -32,7 +32,7 @@ final class PrimaryUnreachableRule {
                 + (unconnected == null
                         ? ""
                         : " (its agent runs, but cannot query the server: " + unconnected.detail() + ")");
-        String grantingPeer = snapshot.leaseGrantingPeer();
+        String grantingPeer = snapshot.leases().leaseGrantingPeer();
         if (grantingPeer != null) {
             return new Block(
                     cause + "; but its agent is running and writes continue on a lease from its peers, including "
@@ -68,7 +68,9 @@ final class PrimaryUnreachableRule {
             // A partitioned agent fences its server when the lease expires, which stops new writes. If writes still
             // arrive after that, the agent is dead and the server is healthy.
             long idleNanos = snapshot.nowNanos()
-                    - Math.max(lastReport.sinceNanos(MemberClock.RECEIVED), snapshot.leaseEndNanos(primary));
+                    - Math.max(
+                            lastReport.sinceNanos(MemberClock.RECEIVED),
+                            snapshot.leases().leaseEndNanos(primary));
             if (idleNanos < snapshot.heartbeatTimeoutNanos(primary)) {
                 return new Block(cause + "; but replica " + replica.name()
                         + " still receives data from its server, so only its agent may have failed");

@@ -44,7 +44,7 @@ final class PromotionRules {
             return new Skip("no promotion is in progress");
         }
         String failureReason = FailoverInitiator.failureReason(snapshot);
-        String unleasedWriter = failureReason == null ? null : snapshot.unleasedWriter();
+        String unleasedWriter = failureReason == null ? null : snapshot.leases().unleasedWriter();
         if (unleasedWriter != null) {
             return new Block(unleasedWriter);
         }

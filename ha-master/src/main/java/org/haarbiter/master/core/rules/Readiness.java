@@ -93,7 +93,7 @@ public record Readiness(
         ReceivedReport lastReport = snapshot.reportOf(target);
         String lagViolation = lastReport == null || group.durability() != Durability.BOUNDED
                 ? null
-                : snapshot.lagLimitViolation(lastReport);
+                : snapshot.lossBound().lagLimitViolation(lastReport);
         return of(snapshot, List.of(), lagViolation).firstBlocker();
     }
 
@@ -184,7 +184,7 @@ public record Readiness(
     private static List<ReceivedReport> excludedByPolicy(GroupSnapshot snapshot) {
         List<ReceivedReport> replicas = snapshot.runningReplicas().stream()
                 .filter(replica -> snapshot.adopted().durability() != Durability.BOUNDED
-                        || snapshot.lagLimitViolation(replica) == null)
+                        || snapshot.lossBound().lagLimitViolation(replica) == null)
                 .toList();
         return CandidateFilter.excludedOnlyByPolicy(snapshot, replicas);
     }
@@ -211,6 +211,6 @@ public record Readiness(
         if (isolated && !lastReport.received().covers(group.parsedMinPosition())) {
             return name + ": it is missing transactions that " + group.primary() + " had when it became the primary";
         }
-        return group.durability() == Durability.BOUNDED ? snapshot.lagLimitViolation(lastReport) : null;
+        return group.durability() == Durability.BOUNDED ? snapshot.lossBound().lagLimitViolation(lastReport) : null;
     }
 }

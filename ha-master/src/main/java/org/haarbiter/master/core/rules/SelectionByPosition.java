@@ -173,12 +173,12 @@ final class SelectionByPosition {
 
     private static boolean hasReadStream(Selection selection, ReceivedReport replica) {
         return selection.group().durability() != Durability.LOSSLESS
-                || selection.snapshot().hasReadEndOfStream(replica);
+                || selection.snapshot().lossBound().hasReadEndOfStream(replica);
     }
 
     private static boolean isWithinLagLimits(Selection selection, ReceivedReport replica) {
         return selection.group().durability() != Durability.BOUNDED
-                || selection.snapshot().lagLimitViolation(replica) == null;
+                || selection.snapshot().lossBound().lagLimitViolation(replica) == null;
     }
 
     private static Block awaitAllReplicas(Selection selection, ReceivedReport restarted) {
@@ -210,7 +210,8 @@ final class SelectionByPosition {
                 : needsOperator(
                         selection,
                         rejected.stream()
-                                .map(replica -> String.valueOf(snapshot.lagLimitViolation(replica)))
+                                .map(replica ->
+                                        String.valueOf(snapshot.lossBound().lagLimitViolation(replica)))
                                 .collect(Collectors.joining("; ")));
     }
 
@@ -270,7 +271,7 @@ final class SelectionByPosition {
         String lagViolation = selection.group().durability() != Durability.BOUNDED
                         || selection.sealing().acceptDataLoss()
                 ? null
-                : selection.snapshot().lagLimitViolation(oldPrimary);
+                : selection.snapshot().lossBound().lagLimitViolation(oldPrimary);
         return lagViolation == null ? null : needsOperator(selection, lagViolation);
     }
 
