@@ -6,9 +6,9 @@ import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.master.core.observed.EpochReports;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
-import org.haarbiter.master.core.rules.AdoptionCheck;
 import org.haarbiter.master.core.rules.CommandOutcome;
 import org.haarbiter.master.core.rules.SwitchoverInitiator;
+import org.haarbiter.master.core.rules.TopologyCheck;
 import org.haarbiter.master.core.rules.Verdict;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
@@ -89,7 +89,7 @@ final class MoveCommands {
             return CommandOutcome.rejected(
                     "group '" + snapshot.name() + "' is not reserved for a move to this arbiter cluster");
         }
-        if (!command.force() && AdoptionCheck.checkUnowned(snapshot) instanceof Verdict.Block block) {
+        if (!command.force() && TopologyCheck.checkUnowned(snapshot) instanceof Verdict.Block block) {
             return CommandOutcome.rejected(block.message());
         }
         return ownerChanged(

@@ -14,6 +14,7 @@ import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.rules.AdoptionCheck;
 import org.haarbiter.master.core.rules.CommandOutcome;
 import org.haarbiter.master.core.rules.LogRecovery;
+import org.haarbiter.master.core.rules.TopologyCheck;
 import org.haarbiter.master.core.rules.TransitionEffects;
 import org.haarbiter.master.core.rules.TransitionMembers;
 import org.haarbiter.master.core.rules.Verdict;
@@ -172,7 +173,7 @@ public final class TransitionCommands {
 
     private static @Nullable String adoptionObstacle(
             GroupSnapshot snapshot, TransitionMembers members, boolean ignoreUnmanaged) {
-        if (AdoptionCheck.checkRequested(snapshot, "", true) instanceof Verdict.Block block) {
+        if (TopologyCheck.checkRequested(snapshot, "", true) instanceof Verdict.Block block) {
             return block.message();
         }
         String broken = members.notReplicating();

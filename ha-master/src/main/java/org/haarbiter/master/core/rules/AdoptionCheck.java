@@ -11,13 +11,10 @@ import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.PreparationStatus;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
-import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.master.core.observed.AdoptionMode;
 import org.haarbiter.master.core.observed.EpochReports;
 import org.haarbiter.master.core.observed.GroupSnapshot;
-import org.haarbiter.master.core.observed.MemberClock;
-import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.Verdict.Block;
 import org.haarbiter.master.core.rules.Verdict.Fire;
@@ -38,7 +35,7 @@ import org.haarbiter.master.core.state.ServingMembers;
 import org.haarbiter.master.core.state.WriterHistory;
 import org.jspecify.annotations.Nullable;
 
-/** Checks whether a group can be adopted, and builds the entry that adopts it. Stateless. */
+/** The checks that automatic and manual adoptions share, and the entry that adopts a group. Stateless. */
 public final class AdoptionCheck {
 
     /** The problems of SQL and Redis servers that {@code hactl adopt} normally removes. */
@@ -102,20 +99,6 @@ public final class AdoptionCheck {
         return null;
     }
 
-    /** The verdict on an unadopted group, ignoring ownership by another arbiter cluster. */
-    public static Verdict checkUnowned(GroupSnapshot snapshot) {
-        return checkTopology(snapshot, null, false);
-    }
-
-    /**
-     * The verdict on a group whose adoption an operator has requested.
-     *
-     * @param unprepared true if the servers' pending changes have not been applied yet
-     */
-    public static Verdict checkRequested(GroupSnapshot snapshot, String actor, boolean unprepared) {
-        return checkTopology(snapshot, actor, unprepared);
-    }
-
     /** True if the member is at the top of its group's replication topology. */
     static boolean isRoot(MemberReport report) {
         return report.protocol().streamed() ? report.writable() : report.source() == null;
@@ -128,183 +111,9 @@ public final class AdoptionCheck {
                 .toList();
     }
 
-    private static boolean hasPendingChanges(MemberReport report) {
+    static boolean hasPendingChanges(MemberReport report) {
         PreparationStatus status = report.preparation();
         return status != null && !status.changes().isEmpty();
-    }
-
-    private static Verdict checkTopology(GroupSnapshot snapshot, @Nullable String requester, boolean unprepared) {
-        if (snapshot.nameConflict() != null) {
-            return new Block(snapshot.nameConflict());
-        }
-        Block unsupported = unsupportedMember(snapshot);
-        if (unsupported != null) {
-            return unsupported;
-        }
-        List<ReceivedReport> members = List.copyOf(snapshot.reports().values());
-        if (!snapshot.unconnected().isEmpty()) {
-            return new Block(unconnectedMessage(snapshot));
-        }
-        GroupTombstone tombstone = snapshot.tombstone();
-        for (ReceivedReport lastReport : members) {
-            if (lastReport.report().acceptedEpoch() > (tombstone == null ? 0 : tombstone.epoch())) {
-                return new Block(
-                        "not adopted: the agent of " + lastReport.report().member()
-                                + " is managed by other masters, at epoch "
-                                + lastReport.report().acceptedEpoch()
-                                + " (a group that comes from another cluster must be moved: docs/how-to/multi-cluster.md;"
-                                + " if those masters are permanently gone, restart its agents or name the primary)",
-                        namePrimaryRemedy(snapshot));
-            }
-        }
-        SortedSet<String> unverified = snapshot.epochs().withoutAuthenticStamp();
-        boolean recovering = requester == null && snapshot.registered() == null && snapshot.isAlreadyManaged();
-        if (recovering && !unverified.isEmpty()) {
-            return new Block(
-                    "not adopted: its agents were managed before, and the masters cannot verify that they have managed "
-                            + String.join(", ", unverified),
-                    new Remedy(
-                            "Stop every agent that does not belong to the group, and revoke its certificate. If they all belong to it, name the member with the newest data: 'hactl promote "
-                                    + snapshot.name() + " MEMBER --reason ...'.",
-                            ""));
-        }
-        String mismatch = registrationMismatch(snapshot);
-        if (mismatch != null) {
-            return new Block(
-                    "not adopted: " + mismatch,
-                    RecoveryAdvice.manualAdoption(snapshot, "", "To adopt the group as it is")
-                            .precededBy(Remedy.run("To stop waiting", "group forget " + snapshot.name())
-                                    .text()));
-        }
-        if (members.size() < 2) {
-            return new Block(
-                    "not adopted: " + (members.isEmpty() ? "no member has" : "only one member has") + " reported",
-                    RecoveryAdvice.manualAdoption(snapshot, "", "To adopt the group anyway"));
-        }
-        long settledSince = Math.max(
-                snapshot.leadership().leaderSinceNanos(), snapshot.leadership().listeningSinceNanos());
-        List<ReceivedReport> roots = new ArrayList<>();
-        for (ReceivedReport lastReport : members) {
-            MemberReport report = lastReport.report();
-            settledSince = Math.max(
-                    settledSince,
-                    Math.max(lastReport.sinceNanos(MemberClock.FIRST_SEEN), lastReport.sinceNanos(MemberClock.STATE)));
-            if (!snapshot.isInState(ServerState.RUNNING, report.member())) {
-                return new Block(
-                        "not adopted: " + report.member() + " is " + snapshot.describe(report.member(), lastReport));
-            }
-            if (!lastReport.data().isValid()) {
-                return new Block("not adopted: the data of " + report.member() + " is incomplete");
-            }
-            if (isRoot(report)) {
-                roots.add(lastReport);
-            }
-        }
-        if (roots.size() != 1) {
-            boolean streamed = members.get(0).report().protocol().streamed();
-            return new Block(
-                    "not adopted: " + roots.size()
-                            + (streamed ? " members are writable (" : " members have no replication source (")
-                            + String.join(
-                                    ", ",
-                                    roots.stream().map(r -> r.report().member()).toList())
-                            + "), so the primary is ambiguous",
-                    namePrimaryRemedy(snapshot));
-        }
-        ReceivedReport root = roots.get(0);
-        String staleReason = staleReason(snapshot, root);
-        if (staleReason != null) {
-            return new Block("not adopted: " + staleReason, namePrimaryRemedy(snapshot));
-        }
-        EpochStamp newest = snapshot.epochs().newestOfMembers();
-        if (recovering
-                && snapshot.settings().stamps().isEnabled()
-                && TransitionEffects.wasAdoptedSince(snapshot)
-                && !root.report().protocol().electsPrimary()
-                && !newest.primary().equals(root.report().member())) {
-            // Any member of an Elasticsearch group is the root if it claims to be writable.
-            return new Block(
-                    "not adopted: " + root.report().member() + " acts as the primary, but the agents know "
-                            + newest.describe(),
-                    namePrimaryRemedy(snapshot));
-        }
-        List<Problem> blockers = requester == null ? root.report().checks().blockers() : lastingBlockers(root.report());
-        if (!blockers.isEmpty()) {
-            // After adoption its agent would have to fence it and enable writes, and it can do neither.
-            return new Block(
-                    "not adopted: " + root.report().member() + " is not eligible as primary: "
-                            + blockers.get(0).message(),
-                    Remedy.of(blockers.get(0)));
-        }
-        if (!root.data().isComplete() && !root.report().writable()) {
-            return new Block(
-                    "not adopted: " + root.report().member() + " was restarted and may have lost acknowledged writes",
-                    RecoveryAdvice.manualAdoption(
-                            snapshot,
-                            " --accept-data-loss",
-                            "As a last resort, to give up the writes that the restart may have lost"));
-        }
-        for (ReceivedReport lastReport : members) {
-            MemberReport report = lastReport.report();
-            if (report.member().equals(root.report().member())) {
-                continue;
-            }
-            if (!report.protocol().streamed() && !report.hasSource(root.report().address())) {
-                return new Block("not adopted: " + report.member() + " replicates from " + report.source()
-                        + ", which is not the address of " + root.report().member() + " ("
-                        + root.report().address() + ")");
-            }
-            if (report.writable() && !(unprepared && hasPendingChanges(report))) {
-                return new Block(
-                        "not adopted: " + report.member() + " is a replica but is writable (set it read-only)");
-            }
-            if (report.protocol() != root.report().protocol()) {
-                return new Block("not adopted: " + report.member() + " and "
-                        + root.report().member() + " run different engines");
-            }
-            if (!root.received().covers(lastReport.received()) && !root.report().writable()) {
-                return new Block(
-                        "not adopted: "
-                                + MembershipRules.errantTransactions(
-                                        lastReport.errantRelativeTo(root), lastReport, root),
-                        RecoveryAdvice.manualAdoption(
-                                snapshot, " --accept-data-loss", "To adopt the group without those writes"));
-            }
-        }
-        if (requester == null
-                && snapshot.nowNanos() - settledSince
-                        < Nanos.ofMillis(snapshot.settings().waits().adoptionDelayMillis())) {
-            return new Block("not adopted yet: waiting for the topology to be stable");
-        }
-        if (root.report().data().unconfirmedStart()
-                && root.report().agentStatus().stamp().epoch() == 0
-                && !snapshot.isAlreadyManaged()) {
-            // An agent whose first goal is a role assumes that it has lost its state, and no longer vouches for its
-            // server's data. If the first promotion then failed, no member could be proved to have every write.
-            return new Block("not adopted yet: the agent of " + root.report().member()
-                    + " has not processed a response from the masters");
-        }
-        return adopt(
-                snapshot,
-                root,
-                false,
-                requester == null ? "rule ADOPT" : requester,
-                "the other members replicate from " + root.report().address());
-    }
-
-    private static Remedy namePrimaryRemedy(GroupSnapshot snapshot) {
-        String primary = snapshot.epochs().newestOfMembers().primary();
-        if (snapshot.epochs().withoutAuthenticStamp().contains(primary)) {
-            // An attacker may have chosen that name.
-            return new Remedy(
-                    "Name the member with the newest data: 'hactl promote " + snapshot.name()
-                            + " MEMBER --reason ...'.",
-                    "");
-        }
-        if (primary.isEmpty()) {
-            return RecoveryAdvice.manualAdoption(snapshot, "", "To name the primary");
-        }
-        return Remedy.run("To name the primary once it is running", "promote " + snapshot.name() + " " + primary);
     }
 
     /**
@@ -322,17 +131,6 @@ public final class AdoptionCheck {
                         || newest.primary().equals(name)
                 ? null
                 : name + " may have outdated data, because the agents know " + newest.describe();
-    }
-
-    /**
-     * Explains that adoption waits for agents that have not connected to their servers. Part of a group is not enough,
-     * because an unseen server may be its primary.
-     */
-    private static String unconnectedMessage(GroupSnapshot snapshot) {
-        List<String> names = List.copyOf(snapshot.unconnected().keySet());
-        return names.size() == 1
-                ? "not adopted: the agent of " + names.get(0) + " has not connected to its server yet"
-                : "not adopted: the agents of " + String.join(", ", names) + " have not connected to their servers yet";
     }
 
     /**

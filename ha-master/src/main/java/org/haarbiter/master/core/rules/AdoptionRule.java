@@ -30,6 +30,6 @@ final class AdoptionRule {
                 ? new Block(
                         "not adopted: Redis Sentinel monitors the group, and would fail it over too",
                         ObservationRule.remedy(snapshot))
-                : AdoptionCheck.checkUnowned(snapshot);
+                : TopologyCheck.checkUnowned(snapshot);
     }
 }

@@ -125,7 +125,7 @@ public final class TransitionPlanner {
             return restartReplica(replicasToRestart().first());
         }
         Verdict verdict =
-                AdoptionCheck.checkRequested(snapshot, transition.request().actor(), false);
+                TopologyCheck.checkRequested(snapshot, transition.request().actor(), false);
         if (verdict instanceof Verdict.Fire
                 && !members.needing(Method.CONFIG_FILE).isEmpty()) {
             // Before any failover is possible: a replaced primary must not restart writable.
