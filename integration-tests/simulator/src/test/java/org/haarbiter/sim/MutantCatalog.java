@@ -641,8 +641,8 @@ final class MutantCatalog {
                     12_000),
             mutant(
                     "a member with errant transactions joins",
-                    master("rules/MembershipRules"),
-                    "if (!errant.isEmpty() && !hasOnlyLocalWrites(group, lastReport, primary)) {",
+                    master("rules/MemberJoinRule"),
+                    "if (!errant.isEmpty() && !hasOnlyLocalWrites()) {",
                     "if (group.epoch() < 0) {",
                     12_000),
             mutant(
@@ -730,13 +730,13 @@ final class MutantCatalog {
                     12_000),
             mutant(
                     "a member joins while its old source may still send",
-                    master("rules/MembershipRules"),
+                    master("rules/MemberJoinRule"),
                     "report.fencedEpoch() != group.epoch() || report.sealedEpoch() != group.epoch()",
                     "report.fencedEpoch() != group.epoch() || report.receiving()",
                     12_000),
             mutant(
                     "an old primary's position is compared while its commits still wait for acks",
-                    master("rules/MembershipRules"),
+                    master("rules/MemberJoinRule"),
                     "report.fencedEpoch() != group.epoch() || report.sealedEpoch() != group.epoch()",
                     "report.fencedEpoch() != group.epoch() || (report.source() != null && report.sealedEpoch() != group.epoch())",
                     12_000),

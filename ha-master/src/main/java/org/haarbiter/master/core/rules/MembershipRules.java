@@ -3,8 +3,6 @@ package org.haarbiter.master.core.rules;
 import java.util.List;
 import java.util.function.Predicate;
 import org.haarbiter.common.model.Leases;
-import org.haarbiter.common.model.MemberReport;
-import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.master.core.observed.GroupSnapshot;
@@ -18,7 +16,6 @@ import org.haarbiter.master.core.state.AckRole;
 import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
-import org.haarbiter.master.core.state.MemberEntries.MemberJoined;
 import org.haarbiter.master.core.state.MemberEntries.MemberOutOfSync;
 import org.haarbiter.master.core.state.MemberEntries.RebuildStarted;
 import org.haarbiter.master.core.state.MembershipStatus;
@@ -323,126 +320,6 @@ final class MembershipRules {
         return null;
     }
 
-    static Verdict checkJoin(GroupSnapshot snapshot) {
-        Group group = snapshot.adopted();
-        ReceivedReport primary = snapshot.healthyPrimary();
-        if (primary == null) {
-            return new Skip(group.primary() + " is not known to be writable");
-        }
-        // Promotion may have discarded transactions that it had received but could not apply.
-        if (!primary.applied().covers(primary.received())
-                && !snapshot.probedAfter(primary.sinceNanos(MemberClock.WRITABLE), primary)) {
-            return new Skip("the position of " + group.primary() + " since it became writable is not known yet");
-        }
-        Fire settingsChange = checkElectableChanged(snapshot);
-        if (settingsChange != null) {
-            return settingsChange;
-        }
-        String waitReason = "";
-        for (ReceivedReport lastReport : snapshot.reports().values()) {
-            MemberReport report = lastReport.report();
-            Member loggedMember = group.members().get(report.member());
-            boolean outside = loggedMember == null || loggedMember.status() == MembershipStatus.OUT_OF_SYNC;
-            if (!outside || report.member().equals(group.primary())) {
-                continue;
-            }
-            Problem unsupported = report.checks().unsupportedMode();
-            if (unsupported != null) {
-                waitReason = report.member() + " cannot be managed: " + unsupported.text();
-                continue;
-            }
-            if (!snapshot.isInState(ServerState.RUNNING, report.member())
-                    || report.writable()
-                    || report.protocol() != group.protocol()) {
-                continue;
-            }
-            if (group.isOutOfService(report.member())) {
-                waitReason = report.member() + " is out of service (hactl unfence " + group.name() + " "
-                        + report.member() + " --reason ... ends it)";
-                continue;
-            }
-            if (TransitionEffects.mustRestartFirst(snapshot, report)) {
-                waitReason = report.member() + " must be restarted with its new settings first";
-                continue;
-            }
-            if (lastReport.mayBeClone(group)) {
-                waitReason = report.member() + " reports from " + report.address()
-                        + " and may be a clone: stop it, or confirm its new address";
-                continue;
-            }
-            String backoffReason = backoffReason(snapshot, report.member());
-            if (backoffReason != null) {
-                waitReason = backoffReason;
-                continue;
-            }
-            if (!lastReport.data().isValid()) {
-                waitReason = report.member() + "'s data is incomplete: " + report.describeProblems();
-                continue;
-            }
-            if (loggedMember != null
-                    && loggedMember.donor() != null
-                    && !hasReceivedRebuildGoal(snapshot, loggedMember, lastReport, primary)) {
-                waitReason = report.member() + " is waiting to be rebuilt";
-                continue;
-            }
-            String obstacle = AdditionRules.joinObstacle(group, lastReport, primary);
-            if (obstacle != null) {
-                waitReason = obstacle;
-                continue;
-            }
-            // A new member has had no goal, and replicates from the primary or has no source.
-            boolean newMember = loggedMember == null
-                    && !group.history().membership().removed().contains(report.member())
-                    && (report.source() == null
-                            || group.primaryMember().address().equals(report.source()));
-            // Any other member's position is final only once it is sealed at this epoch. Transactions from an old
-            // source may still arrive, and an old primary's commits may still be waiting for acks.
-            if (!newMember && (report.fencedEpoch() != group.epoch() || report.sealedEpoch() != group.epoch())) {
-                waitReason = report.member() + " is not fenced and sealed yet, so its position is not final";
-                continue;
-            }
-            // A member that has a donor and gets this far has been rebuilt, so its data is from after any fork.
-            Position errant = loggedMember != null && loggedMember.donor() != null
-                    ? lastReport.errantRelativeTo(primary)
-                    : lastReport.errantRelativeTo(primary, group);
-            if (!errant.isEmpty() && !hasOnlyLocalWrites(group, lastReport, primary)) {
-                waitReason = errantTransactions(errant, lastReport, primary);
-                continue;
-            }
-            String blocker = lastReport.catchUpBlocker(primary, group);
-            if (blocker != null) {
-                waitReason = group.rebuildRequiredMessage(report.member(), blocker);
-                continue;
-            }
-            // A known member keeps its address and site, or a stolen agent key could change them by leaving and
-            // rejoining.
-            Member reported = Member.of(report, MembershipStatus.IN_SYNC);
-            Member member = loggedMember == null ? reported : reported.withPlaceOf(loggedMember);
-            return new Fire(
-                    new MemberJoined(
-                            group.name(),
-                            group.epoch(),
-                            member.withAckRole(SyncSetPlanner.atJoin(snapshot, member, lastReport, primary)),
-                            "its position is part of the primary's history: "
-                                    + lastReport.received().abbreviated()
-                                    + (report.errantTransactions().isEmpty() ? "" : "; " + report.errantTransactions()),
-                            report.errantTransactions(),
-                            snapshot.timestampMillis()),
-                    report.member() + " joins");
-        }
-        return new Skip(waitReason.isEmpty() ? "no member is waiting to join" : waitReason);
-    }
-
-    /** True if the member's agent received the rebuild goal before it last reported the state of its data. */
-    private static boolean hasReceivedRebuildGoal(
-            GroupSnapshot snapshot, Member member, ReceivedReport lastReport, ReceivedReport primary) {
-        long goalSentNanos = Math.max(
-                Math.max(snapshot.observations().overridesSinceNanos(), snapshot.phaseSinceNanos()),
-                Math.max(snapshot.leadership().leaderSinceNanos(), primary.sinceNanos(MemberClock.WRITABLE)));
-        return GoalPlanner.activeDonor(snapshot.adopted(), member, snapshot.reports()) != null
-                && snapshot.probedAfter(goalSentNanos, lastReport);
-    }
-
     /** The reason why a flapping member must wait before it rejoins; null if it need not. */
     static @Nullable String backoffReason(GroupSnapshot snapshot, String name) {
         Long rejoinNanos = snapshot.observations().nextRejoinNanos().get(name);
@@ -451,53 +328,6 @@ final class MembershipRules {
                 : name + " is flapping: it may rejoin in "
                         + (1 + (rejoinNanos - snapshot.nowNanos()) / 1_000_000_000)
                         + " s (see its agent's log for the cause)";
-    }
-
-    /** Updates a replica's electable flag if an operator has changed the setting since it was logged. */
-    private static @Nullable Fire checkElectableChanged(GroupSnapshot snapshot) {
-        Group group = snapshot.adopted();
-        for (Member replica : group.replicas()) {
-            String name = replica.name();
-            ReceivedReport lastReport = snapshot.runningReport(name);
-            if (lastReport == null
-                    || lastReport.mayBeClone(group)
-                    || lastReport.report().electable() == replica.electable()
-                    || (!replica.electable() && backoffReason(snapshot, name) != null)) {
-                continue;
-            }
-            String cause = "its settings " + (replica.electable() ? "forbid" : "allow") + " its promotion now";
-            return new Fire(
-                    MemberJoined.of(
-                            group.name(),
-                            group.epoch(),
-                            new Member(
-                                            name,
-                                            replica.site(),
-                                            replica.address(),
-                                            replica.serverId(),
-                                            !replica.electable(),
-                                            MembershipStatus.IN_SYNC,
-                                            null)
-                                    .withAckRole(replica.ackRole()),
-                            cause,
-                            snapshot.timestampMillis()),
-                    name + ": " + cause);
-        }
-        return null;
-    }
-
-    /**
-     * True if the member's extra transactions were written locally while it was a replica. It had them before it went
-     * out of sync, and replicated normally with them.
-     */
-    private static boolean hasOnlyLocalWrites(Group group, ReceivedReport lastReport, ReceivedReport primary) {
-        String name = lastReport.report().member();
-        Position extra = lastReport.received().minus(primary.received());
-        return group.history().writerHistory().isKnown()
-                && group.members().containsKey(name)
-                && !group.history().writerHistory().divergenceOf(name).mayHaveErrant()
-                && lastReport.applied().conflictsWith(primary.applied()).isEmpty()
-                && group.committedPart(extra).isEmpty();
     }
 
     static Verdict checkResync(GroupSnapshot snapshot) {

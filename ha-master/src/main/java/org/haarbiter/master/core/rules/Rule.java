@@ -159,7 +159,7 @@ public enum Rule {
             "A fenced member joins as a replica, unless it missed a switch and has errant transactions. A flapping member waits up to 20 s each time.",
             snapshot -> snapshot.adopted().protocol().electsPrimary()
                     ? ShardRules.checkJoin(snapshot)
-                    : MembershipRules.checkJoin(snapshot)),
+                    : MemberJoinRule.check(snapshot)),
     MEMBER_RESYNC(
             "A fenced Redis member with writes that the primary is missing saves its data and does a full resync, unless the rebuild policy is manual.",
             Scope.NOT_SHARDS,
