@@ -21,6 +21,7 @@ import org.haarbiter.common.model.AddedInFormat;
 import org.haarbiter.common.protocol.FormatVersion;
 import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ClusterState;
+import org.haarbiter.master.core.state.Invariants;
 import org.haarbiter.master.core.state.LogEntry;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.Setting;
@@ -113,6 +114,23 @@ public final class StateCodec {
      */
     public LogEntry entry(byte[] bytes) throws IOException {
         return mapper.readValue(bytes, LogEntry.class);
+    }
+
+    /**
+     * Applies an entry that was read from the log, and checks the result.
+     *
+     * @return the state after the entry
+     * @throws IOException if the entry activates a format that this build cannot read, or violates one of the
+     *     {@link Invariants}; the node must stop
+     */
+    public static ClusterState applyChecked(LogEntry entry, ClusterState before, long index) throws IOException {
+        ClusterState after = entry.applyTo(before, index);
+        checkReadable("the log", after.formatVersion());
+        String violation = Invariants.findViolation(before, after, entry);
+        if (violation != null) {
+            throw new IOException("log entry " + index + " violates an invariant: " + violation);
+        }
+        return after;
     }
 
     /** Serializes the full state. */

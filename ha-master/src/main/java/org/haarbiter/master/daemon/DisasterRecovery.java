@@ -191,8 +191,7 @@ final class DisasterRecovery {
 
         @Override
         public void onEntry(long index, byte[] entry) throws IOException {
-            state = codec.entry(entry).applyTo(state, index);
-            StateCodec.checkReadable("the log", state.formatVersion());
+            state = StateCodec.applyChecked(codec.entry(entry), state, index);
         }
     }
 }

@@ -41,7 +41,6 @@ import org.haarbiter.master.core.rules.CommandOutcome;
 import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Group;
-import org.haarbiter.master.core.state.Invariants;
 import org.haarbiter.master.core.state.LogEntry;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.QuorumTopology;
@@ -617,14 +616,9 @@ public final class MasterLoop implements LogListener, AutoCloseable {
         ClusterState after;
         try {
             entry = codec.entry(bytes);
-            after = entry.applyTo(before, index);
-            StateCodec.checkReadable("the log", after.formatVersion());
+            after = StateCodec.applyChecked(entry, before, index);
         } catch (IOException e) {
-            throw new UncheckedIOException("cannot read log entry " + index + ": " + ErrorText.of(e), e);
-        }
-        String violation = Invariants.findViolation(before, after, entry);
-        if (violation != null) {
-            throw new IllegalStateException("log entry " + index + " violates an invariant: " + violation);
+            throw new UncheckedIOException("cannot apply log entry " + index + ": " + ErrorText.of(e), e);
         }
         appliedState = after;
         appliedIndex = index;

@@ -37,7 +37,6 @@ import org.haarbiter.master.core.observed.AdoptionMode;
 import org.haarbiter.master.core.observed.RuleSettings;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Group;
-import org.haarbiter.master.core.state.Invariants;
 import org.haarbiter.master.core.state.LogEntry;
 import org.haarbiter.master.core.state.QuorumTopology;
 import org.jspecify.annotations.Nullable;
@@ -198,11 +197,7 @@ public final class Warmup {
             }
             responder.onProposed(GROUP);
             ClusterState before = state;
-            state = codec.entry(codec.entry(entry)).applyTo(before, ++index);
-            String violation = Invariants.findViolation(before, state, entry);
-            if (violation != null) {
-                throw new IllegalStateException("the warm-up violates an invariant: " + violation);
-            }
+            state = StateCodec.applyChecked(codec.entry(codec.entry(entry)), before, ++index);
             MasterLoop.newEvents(before, state).forEach(codec::line);
             state.changedSince(before).forEach(onChanged);
             arbiter.onApplied(state, nowNanos);

@@ -493,6 +493,21 @@ class StateCodecTest {
         assertThat(kinds).containsAll(recordTypes(LogEntry.class).toList());
     }
 
+    @Test
+    void rejectsEntryThatViolatesAnInvariant() throws IOException {
+        LogEntry adoption = allEntries().stream()
+                .filter(MemberEntries.GroupAdopted.class::isInstance)
+                .findFirst()
+                .orElseThrow();
+        String json = new String(codec.entry(adoption), StandardCharsets.UTF_8);
+        String edited = json.replace("\"primary\":\"a\"", "\"primary\":\"z\"");
+        LogEntry invalid = codec.entry(edited.getBytes(StandardCharsets.UTF_8));
+
+        assertThatThrownBy(() -> StateCodec.applyChecked(invalid, ClusterState.empty(), 4))
+                .isInstanceOf(IOException.class)
+                .hasMessageContaining("log entry 4 violates an invariant");
+    }
+
     private static Stream<Class<?>> recordTypes(Class<?> type) {
         return type.isSealed()
                 ? Stream.of(type.getPermittedSubclasses()).flatMap(StateCodecTest::recordTypes)
