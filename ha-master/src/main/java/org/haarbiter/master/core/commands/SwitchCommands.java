@@ -179,10 +179,7 @@ final class SwitchCommands {
             return CommandOutcome.rejected(
                     command.member() + " is already the primary of group '" + group.name() + "'");
         }
-        // Whether the last writer has all transactions is proved after it is sealed.
-        boolean lastWriter = switching
-                && command.member().equals(group.history().writerHistory().lastWritable());
-        if (member.status() == MembershipStatus.OUT_OF_SYNC && !command.acceptDataLoss() && !lastWriter) {
+        if (!group.isInSyncOrLastWriter(member.name()) && !command.acceptDataLoss()) {
             return rejectOutOfSync(command.member());
         }
         String ineligibleReason = member.status() == MembershipStatus.OUT_OF_SYNC

@@ -8,7 +8,6 @@ import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.Verdict.Block;
 import org.haarbiter.master.core.rules.Verdict.Fire;
 import org.haarbiter.master.core.state.Group;
-import org.haarbiter.master.core.state.MembershipStatus;
 import org.jspecify.annotations.Nullable;
 
 /** The steps of {@link CandidateSelector} for a lossless MySQL or MariaDB group. Stateless. */
@@ -143,11 +142,7 @@ final class SelectionByAcks {
     private static List<ReceivedReport> promotableOfAll(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
         return LosslessProof.mostAdvancedOfAll(snapshot).stream()
-                .filter(lastReport -> {
-                    String name = lastReport.report().member();
-                    return group.member(name).status() == MembershipStatus.IN_SYNC
-                            || name.equals(group.history().writerHistory().lastWritable());
-                })
+                .filter(member -> group.isInSyncOrLastWriter(member.report().member()))
                 .toList();
     }
 

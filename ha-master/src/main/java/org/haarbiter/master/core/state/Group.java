@@ -413,6 +413,16 @@ public record Group(
         };
     }
 
+    /**
+     * True if the member's status lets an operator promote it without accepting data loss: it is in sync, or the last
+     * writer during a switch. Whether it has all transactions is proved after it is sealed.
+     */
+    public boolean isInSyncOrLastWriter(String memberName) {
+        String lastWriter = history.writerHistory().lastWritable();
+        return member(memberName).status() == MembershipStatus.IN_SYNC
+                || (!(phase instanceof Phase.Steady) && memberName.equals(lastWriter));
+    }
+
     /** The stamp of the newest decision, which every goal carries. */
     public EpochStamp stamp() {
         Revisions revisions = history.membership().revisions();
