@@ -161,6 +161,9 @@ public final class MasterNode implements AutoCloseable {
     /** When this master became leader, by the wall clock; 0 if it is not the leader. */
     private volatile long leaderSinceMillis;
 
+    /** The leader's problems that take a pass over all agents, which is too slow for every query of the API. */
+    private volatile List<Problem> fleetProblems = List.of();
+
     /**
      * Creates the components; nothing runs before {@link #start}.
      *
@@ -633,8 +636,7 @@ public final class MasterNode implements AutoCloseable {
         if (settings.self().raft().equals(log.leader())) {
             problems.addAll(peerProblems.problems());
             problems.addAll(dns.serverProblems());
-            problems.addAll(admission.pendingAgents());
-            Stream.ofNullable(formatActivation().problem()).forEach(problems::add);
+            problems.addAll(fleetProblems);
             if (settings.masters().size() > 1 && log.members().size() == 1) {
                 problems.add(Problem.warning(
                                 ProblemCode.SINGLE_VOTER,
@@ -725,6 +727,9 @@ public final class MasterNode implements AutoCloseable {
     }
 
     private final class LoopObserver implements MasterLoop.Observer {
+        private static final long FLEET_PROBLEMS_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+        private long fleetProblemsDueNanos = Long.MIN_VALUE;
         private boolean isLeader;
         private CompletableFuture<Long> settingsCommit = CompletableFuture.completedFuture(0L);
 
@@ -738,6 +743,10 @@ public final class MasterNode implements AutoCloseable {
             onRoster(after.enrollments().roster());
             followSharedSettings(after);
             admission.onApplied(before, after);
+            if (after.formatVersion() != before.formatVersion()
+                    || !after.enrollments().equals(before.enrollments())) {
+                fleetProblemsDueNanos = Long.MIN_VALUE;
+            }
             dns.onApplied(after);
             if (!before.endpoints().equals(after.endpoints())) {
                 endpointChecker.setEndpoints(after.endpoints());
@@ -759,12 +768,22 @@ public final class MasterNode implements AutoCloseable {
         @Override
         public void onLeadershipChanged(boolean leading, long term, ClusterState state) {
             isLeader = leading;
+            fleetProblems = List.of();
             leaderSinceMillis = leading ? System.currentTimeMillis() : 0;
             metrics.setLeader(leading);
             hooks.setLeader(leading);
             hooks.startDueHooks(state);
             dns.onLeadershipChanged(leading, state);
             logOwnSettings();
+        }
+
+        private void refreshFleetProblems(long nowNanos) {
+            if (nowNanos >= fleetProblemsDueNanos) {
+                fleetProblemsDueNanos = nowNanos + FLEET_PROBLEMS_INTERVAL_NANOS;
+                List<Problem> problems = new ArrayList<>(admission.pendingAgents());
+                Stream.ofNullable(formatActivation().problem()).forEach(problems::add);
+                fleetProblems = List.copyOf(problems);
+            }
         }
 
         private void logOwnSettings() {
@@ -790,6 +809,7 @@ public final class MasterNode implements AutoCloseable {
             endpointVotes.tick(arbiter, nowNanos);
             if (isLeader) {
                 peerProblems.tick(nowNanos);
+                refreshFleetProblems(nowNanos);
             }
             hooks.startDueHooks(arbiter.state());
             admission.expireRejections(nowNanos);

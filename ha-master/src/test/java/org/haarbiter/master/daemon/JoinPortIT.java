@@ -136,8 +136,9 @@ class JoinPortIT {
         assertThat(send(agent, JoinRoute.CERTIFY_DATABASE, JoinRequest.newBuilder())
                         .status())
                 .isEqualTo(403);
-        assertThat(master.node.statusProblems())
-                .anyMatch(problem -> problem.message().contains(shard + "/a"));
+        Eventually.await("the pending agent's problem", TIMEOUT)
+                .untilAsserted(() -> assertThat(master.node.statusProblems())
+                        .anyMatch(problem -> problem.message().contains(shard + "/a")));
 
         assertThat(master.execute(new AdminCommand.AcceptMember(shard, "a", "10.0.0.1", "alice", "expected")))
                 .contains("has joined from " + host);
