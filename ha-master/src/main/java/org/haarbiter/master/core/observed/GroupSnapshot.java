@@ -440,6 +440,16 @@ public record GroupSnapshot(
                 : nowNanos - Math.max(phaseSinceNanos(), candidate.sinceNanos(MemberClock.APPLIED));
     }
 
+    /** The reason why a flapping member must wait before it rejoins; null if it need not. */
+    public @Nullable String rejoinBackoffReason(String member) {
+        Long rejoinNanos = observations.nextRejoinNanos().get(member);
+        return rejoinNanos == null || rejoinNanos - nowNanos <= 0
+                ? null
+                : member + " is flapping: it may rejoin in "
+                        + (1 + (rejoinNanos - nowNanos) / 1_000_000_000)
+                        + " s (see its agent's log for the cause)";
+    }
+
     /** The remaining cooldown before an automatic failover with this trigger, in ms; 0 if there is none. */
     public long cooldownRemainingMillis(Trigger trigger) {
         ConsecutiveFailovers failovers = adopted().history().consecutiveFailovers();

@@ -66,6 +66,12 @@ public record ReceivedReport(
         return extra.isEmpty() ? applied.conflictsWith(shared) : extra;
     }
 
+    /** Tells an operator that this member has these transactions, and the other does not. */
+    public String describeErrant(Position errant, ReceivedReport other) {
+        return report.member() + " has errant transactions " + errant.abbreviated() + ", which " + other.report.member()
+                + " is missing";
+    }
+
     /** True if the group may have given some of this member's GTIDs to other transactions. Its position then proves nothing. */
     public boolean hasReusedGtids(Group group) {
         Position fork = group.reusedBeyond(report.member());

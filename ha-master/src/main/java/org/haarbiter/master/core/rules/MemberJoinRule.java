@@ -139,7 +139,7 @@ final class MemberJoinRule {
     }
 
     private @Nullable String checkNotFlapping() {
-        return MembershipRules.backoffReason(snapshot, report.member());
+        return snapshot.rejoinBackoffReason(report.member());
     }
 
     private @Nullable String checkDataValid() {
@@ -179,7 +179,7 @@ final class MemberJoinRule {
                 ? lastReport.errantRelativeTo(primary)
                 : lastReport.errantRelativeTo(primary, group);
         if (!errant.isEmpty() && !hasOnlyLocalWrites()) {
-            return MembershipRules.errantTransactions(errant, lastReport, primary);
+            return lastReport.describeErrant(errant, primary);
         }
         return null;
     }
@@ -242,7 +242,7 @@ final class MemberJoinRule {
             if (lastReport == null
                     || lastReport.mayBeClone(group)
                     || lastReport.report().electable() == replica.electable()
-                    || (!replica.electable() && MembershipRules.backoffReason(snapshot, name) != null)) {
+                    || (!replica.electable() && snapshot.rejoinBackoffReason(name) != null)) {
                 continue;
             }
             String cause = "its settings " + (replica.electable() ? "forbid" : "allow") + " its promotion now";

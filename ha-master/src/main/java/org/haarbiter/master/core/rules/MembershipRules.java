@@ -320,16 +320,6 @@ final class MembershipRules {
         return null;
     }
 
-    /** The reason why a flapping member must wait before it rejoins; null if it need not. */
-    static @Nullable String backoffReason(GroupSnapshot snapshot, String name) {
-        Long rejoinNanos = snapshot.observations().nextRejoinNanos().get(name);
-        return rejoinNanos == null || rejoinNanos - snapshot.nowNanos() <= 0
-                ? null
-                : name + " is flapping: it may rejoin in "
-                        + (1 + (rejoinNanos - snapshot.nowNanos()) / 1_000_000_000)
-                        + " s (see its agent's log for the cause)";
-    }
-
     static Verdict checkResync(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
         ReceivedReport primary = snapshot.healthyPrimary();
@@ -343,7 +333,7 @@ final class MembershipRules {
             if (member.status() == MembershipStatus.OUT_OF_SYNC
                     && !group.isOutOfService(member.name())
                     && member.donor() == null
-                    && backoffReason(snapshot, member.name()) == null
+                    && snapshot.rejoinBackoffReason(member.name()) == null
                     && lastReport != null
                     && snapshot.isInState(ServerState.RUNNING, member.name())
                     && lastReport.report().fencedEpoch() == group.epoch()
@@ -354,7 +344,7 @@ final class MembershipRules {
                                     && !AdditionRules.hasForeignData(group, lastReport, primary))
                     && !donors.isEmpty()) {
                 String reason = member.addition() == null
-                        ? errantTransactions(lastReport.errantRelativeTo(primary), lastReport, primary)
+                        ? lastReport.describeErrant(lastReport.errantRelativeTo(primary), primary)
                         : "it is new";
                 return new Fire(
                         new RebuildStarted(
@@ -375,11 +365,5 @@ final class MembershipRules {
                 manual
                         ? "the rebuild policy is manual"
                         : "no member has transactions that " + group.primary() + " is missing");
-    }
-
-    static String errantTransactions(Position errant, ReceivedReport holder, ReceivedReport other) {
-        return holder.report().member() + " has errant transactions "
-                + errant.abbreviated() + ", which "
-                + other.report().member() + " is missing";
     }
 }

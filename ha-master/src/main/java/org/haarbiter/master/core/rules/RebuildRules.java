@@ -139,7 +139,7 @@ public final class RebuildRules {
         }
         Position errant = lastReport.errantRelativeTo(primary, snapshot.adopted());
         if (!errant.isEmpty()) {
-            return MembershipRules.errantTransactions(errant, lastReport, primary);
+            return lastReport.describeErrant(errant, primary);
         }
         String blocker = lastReport.catchUpBlocker(primary, snapshot.adopted());
         return blocker == null ? null : member.name() + " " + blocker;
@@ -292,7 +292,7 @@ public final class RebuildRules {
                         + Instant.ofEpochSecond(retryAtMillis / 1_000);
             }
         }
-        return MembershipRules.backoffReason(snapshot, member.name());
+        return snapshot.rejoinBackoffReason(member.name());
     }
 
     /** The possible donors, best first: not the one that has just failed, in the member's site, and replicas before the primary. */

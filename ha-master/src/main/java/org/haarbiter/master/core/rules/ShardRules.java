@@ -294,7 +294,7 @@ public final class ShardRules {
             boolean changed = logged == null
                     || logged.status() != MembershipStatus.IN_SYNC
                     || (logged.electable() != report.electable()
-                            && (logged.electable() || MembershipRules.backoffReason(snapshot, logged.name()) == null));
+                            && (logged.electable() || snapshot.rejoinBackoffReason(logged.name()) == null));
             if (changed
                     && group.phase() instanceof Phase.Steady
                     && ShardElections.isReplicaOfPrimary(snapshot, lastReport)

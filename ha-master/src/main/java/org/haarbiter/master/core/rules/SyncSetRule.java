@@ -81,8 +81,8 @@ final class SyncSetRule {
         }
         boolean unserved = isUnserved();
         List<Member> ready = others.stream()
-                .filter(replica -> isReady(replica)
-                        && (unserved || MembershipRules.backoffReason(snapshot, replica.name()) == null))
+                .filter(replica ->
+                        isReady(replica) && (unserved || snapshot.rejoinBackoffReason(replica.name()) == null))
                 .toList();
         List<Member> wanted = ready.stream()
                 .filter(replica -> (isPreferred(replica) || usesLocalAcks()) && (unserved || hasApplied(replica)))
@@ -104,7 +104,7 @@ final class SyncSetRule {
                     ReceivedReport lastReport = snapshot.runningReport(replica.name());
                     return lastReport != null
                             && lastReport.needsAcksToRefetch(primary, group)
-                            && MembershipRules.backoffReason(snapshot, replica.name()) == null;
+                            && snapshot.rejoinBackoffReason(replica.name()) == null;
                 })
                 .toList();
         return refetching.isEmpty()

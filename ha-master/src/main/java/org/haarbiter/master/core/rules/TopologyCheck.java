@@ -267,9 +267,7 @@ public final class TopologyCheck {
             }
             if (!root.received().covers(lastReport.received()) && !root.report().writable()) {
                 return new Block(
-                        "not adopted: "
-                                + MembershipRules.errantTransactions(
-                                        lastReport.errantRelativeTo(root), lastReport, root),
+                        "not adopted: " + lastReport.describeErrant(lastReport.errantRelativeTo(root), root),
                         RecoveryAdvice.manualAdoption(
                                 snapshot, " --accept-data-loss", "To adopt the group without those writes"));
             }
