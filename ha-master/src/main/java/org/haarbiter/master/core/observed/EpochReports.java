@@ -342,7 +342,7 @@ public final class EpochReports {
     /** True if the log has recorded this secret for the group, so that the stamps of honest members can be verified. */
     private boolean isSecretKnown(Group group) {
         return !authenticator.secretId().isEmpty()
-                && authenticator.secretId().equals(group.history().membership().secretId());
+                && authenticator.secretId().equals(group.history().stamps().secretId());
     }
 
     /** True if the log has another secret for the group, and no member can have a stamp from it that is still unknown. */

@@ -137,10 +137,10 @@ public final class LeaseEvidence {
      */
     boolean leaseEnforced() {
         ReceivedReport lastReport = snapshot.reportOf(snapshot.adopted().primary());
-        return snapshot.adopted().history().membership().leaseEverGranted()
+        return snapshot.adopted().history().writerHistory().leaseEverGranted()
                 || (lastReport != null
                         && lastReport.report().acceptedEpoch()
-                                >= snapshot.adopted().history().membership().firstEpoch());
+                                >= snapshot.adopted().history().stamps().firstEpoch());
     }
 
     /**

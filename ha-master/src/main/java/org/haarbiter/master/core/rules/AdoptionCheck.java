@@ -18,13 +18,10 @@ import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.Verdict.Block;
 import org.haarbiter.master.core.rules.Verdict.Fire;
-import org.haarbiter.master.core.state.ConsecutiveFailovers;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.GroupTombstone;
-import org.haarbiter.master.core.state.LoggedKills;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.MemberEntries.GroupAdopted;
-import org.haarbiter.master.core.state.MembershipHistory;
 import org.haarbiter.master.core.state.MembershipStatus;
 import org.haarbiter.master.core.state.OperatorOverrides;
 import org.haarbiter.master.core.state.PendingHooks;
@@ -32,7 +29,6 @@ import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.RegisteredGroup;
 import org.haarbiter.master.core.state.ServingMembers;
-import org.haarbiter.master.core.state.WriterHistory;
 import org.jspecify.annotations.Nullable;
 
 /** The checks that automatic and manual adoptions share, and the entry that adopts a group. Stateless. */
@@ -233,8 +229,7 @@ public final class AdoptionCheck {
                 new Phase.Steady(),
                 members,
                 new Group.Maintenance(null, new TreeMap<>(), OperatorOverrides.NONE),
-                new Group.History(
-                        ConsecutiveFailovers.NONE, WriterHistory.UNKNOWN, MembershipHistory.NONE, LoggedKills.NONE),
+                Group.History.UNKNOWN,
                 new Group.DnsState(new TreeMap<>(), ServingMembers.ofAll(members.navigableKeySet()), 0),
                 PendingHooks.NONE,
                 null);
@@ -268,7 +263,7 @@ public final class AdoptionCheck {
                         // A member that has not reported may still have a stamp from masters with the log's secret.
                         outdated == null
                                 ? snapshot.settings().stamps().secretId()
-                                : outdated.history().membership().secretId(),
+                                : outdated.history().stamps().secretId(),
                         actor,
                         evidence,
                         snapshot.timestampMillis()),

@@ -127,14 +127,24 @@ public record Group(
      *
      * @param consecutiveFailovers the group's consecutive automatic failovers
      * @param writerHistory the servers that may have written the group's history
-     * @param membership the group's adoption and its removed members
+     * @param membership the accepted and the removed members
+     * @param stamps the stamps that the log has issued
      * @param kills the kills of its servers that the audit log has
      */
     public record History(
             ConsecutiveFailovers consecutiveFailovers,
             WriterHistory writerHistory,
             MembershipHistory membership,
-            LoggedKills kills) {}
+            StampHistory stamps,
+            LoggedKills kills) {
+        /** The history of a group of which nothing is known. */
+        public static final History UNKNOWN = new History(
+                ConsecutiveFailovers.NONE,
+                WriterHistory.UNKNOWN,
+                MembershipHistory.NONE,
+                StampHistory.NONE,
+                LoggedKills.NONE);
+    }
 
     public String primary() {
         return primaryTerm.primary();
@@ -425,9 +435,9 @@ public record Group(
 
     /** The stamp of the newest decision, which every goal carries. */
     public EpochStamp stamp() {
-        Revisions revisions = history.membership().revisions();
+        Revisions revisions = history.stamps().revisions();
         return new EpochStamp(
-                history.membership().groupId(),
+                history.stamps().groupId(),
                 epoch,
                 revisions.newest(),
                 revisions.newestToken(),
@@ -439,8 +449,8 @@ public record Group(
      * ahead of the log.
      */
     public boolean issued(EpochStamp stamp) {
-        return stamp.epoch() < history.membership().firstEpoch()
-                || (stamp.epoch() <= epoch && history.membership().revisions().includes(stamp));
+        return stamp.epoch() < history.stamps().firstEpoch()
+                || (stamp.epoch() <= epoch && history.stamps().revisions().includes(stamp));
     }
 
     /**
@@ -450,7 +460,7 @@ public record Group(
     public boolean isForeign(String member, HostPort address, EpochStamp stamp) {
         if (stamp.epoch() == 0
                 || stamp.groupId() == 0
-                || stamp.groupId() == history.membership().groupId()) {
+                || stamp.groupId() == history.stamps().groupId()) {
             return false;
         }
         Member loggedMember = members.get(member);
@@ -467,7 +477,7 @@ public record Group(
                 && members.equals(before.members);
         return unchanged
                 ? this
-                : with(builder -> builder.membership = history.membership().withRevision(event));
+                : with(builder -> builder.stamps = history.stamps().withRevision(event));
     }
 
     Group withEpoch(long newEpoch, Phase newPhase) {
@@ -556,11 +566,11 @@ public record Group(
      * adoption.
      */
     public boolean isAtFirstEpoch() {
-        return epoch == history.membership().firstEpoch();
+        return epoch == history.stamps().firstEpoch();
     }
 
     Group withSecretId(String secretId) {
-        return with(builder -> builder.membership = history.membership().withSecretId(secretId));
+        return with(builder -> builder.stamps = history.stamps().withSecretId(secretId));
     }
 
     Group withAccepted(String member) {
@@ -656,10 +666,7 @@ public record Group(
     }
 
     Group withActiveWriter(String member, long timestampMillis) {
-        return with(builder -> {
-            builder.writerHistory = history.writerHistory().withActiveWriter(member, timestampMillis);
-            builder.membership = history.membership().withLeaseGranted();
-        });
+        return withWriterHistory(history.writerHistory().withActiveWriter(member, timestampMillis));
     }
 
     /** The position beyond which this member's GTIDs may have been reused for other transactions; null if none has. See {@link Fork}. */

@@ -31,6 +31,7 @@ final class GroupBuilder {
     WriterHistory writerHistory;
     PendingHooks pendingHooks;
     MembershipHistory membership;
+    StampHistory stamps;
     LoggedKills kills;
 
     @Nullable
@@ -61,6 +62,7 @@ final class GroupBuilder {
         this.unfinishedSwitch = original.unfinishedSwitch();
         this.kills = original.history().kills();
         this.membership = original.history().membership();
+        this.stamps = original.history().stamps();
     }
 
     Group build() {
@@ -75,7 +77,7 @@ final class GroupBuilder {
                 phase,
                 members,
                 new Group.Maintenance(pause, downtimes, overrides),
-                new Group.History(consecutiveFailovers, writerHistory, membership, kills),
+                new Group.History(consecutiveFailovers, writerHistory, membership, stamps, kills),
                 new Group.DnsState(classes, serving, publishedEpoch),
                 pendingHooks,
                 unfinishedSwitch);

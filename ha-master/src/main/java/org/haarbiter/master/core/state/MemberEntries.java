@@ -6,6 +6,7 @@ import static org.haarbiter.master.core.state.Entries.steadyGroup;
 
 import java.time.Instant;
 import java.util.Collections;
+import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -36,7 +37,7 @@ public final class MemberEntries {
      *     log has none
      * @param reportedEpoch the highest epoch that an agent reported; the group continues above it
      * @param groupId the group's existing ID; 0 to generate a new one
-     * @param secretId see {@link MembershipHistory#secretId}
+     * @param secretId see {@link StampHistory#secretId}
      */
     @LogEntry.Kind("group-adopted")
     public record GroupAdopted(
@@ -87,6 +88,22 @@ public final class MemberEntries {
                             .withAcksSuspended(false));
         }
 
+        private Group.History initialHistory(@Nullable Group outdated, long epoch, long index) {
+            Member primary = members.get(initial.primary());
+            String writer = primary == null ? "" : primary.serverId();
+            List<String> outOfSync = members.values().stream()
+                    .filter(member -> member.status() == MembershipStatus.OUT_OF_SYNC)
+                    .map(Member::name)
+                    .toList();
+            long id = groupId == 0 ? Revisions.token(index, timestampMillis) : groupId;
+            return new Group.History(
+                    ConsecutiveFailovers.NONE,
+                    WriterHistory.ofAdoption(initial.primary(), writer, outOfSync, timestampMillis),
+                    MembershipHistory.NONE,
+                    new StampHistory(id, secretId, epoch, Revisions.NONE),
+                    outdated == null ? LoggedKills.NONE : outdated.history().kills());
+        }
+
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
             Group outdated = state.group(group);
@@ -121,20 +138,7 @@ public final class MemberEntries {
                     outdated == null
                             ? new Group.Maintenance(null, new TreeMap<>(), OperatorOverrides.NONE)
                             : retainedMaintenance(outdated.maintenance()),
-                    new Group.History(
-                            ConsecutiveFailovers.NONE,
-                            WriterHistory.ofAdoption(members, initial.primary(), timestampMillis),
-                            new MembershipHistory(
-                                    groupId == 0 ? Revisions.token(index, timestampMillis) : groupId,
-                                    secretId,
-                                    epoch,
-                                    new TreeSet<>(),
-                                    new TreeSet<>(),
-                                    false,
-                                    Revisions.NONE),
-                            outdated == null
-                                    ? LoggedKills.NONE
-                                    : outdated.history().kills()),
+                    initialHistory(outdated, epoch, index),
                     new Group.DnsState(
                             classes,
                             ServingMembers.ofAll(new TreeSet<>(members.keySet())),

@@ -19,13 +19,20 @@ import org.haarbiter.common.model.position.ReplicationProtocol;
  *     writable, in order. An empty ID means an unknown server; every transaction then counts as confirmed
  * @param lastWritable the member that was last known to be writable; empty if unknown
  * @param writableSinceMillis when its switch completed or the group was adopted, by a leader's wall clock; only for reports
+ * @param leaseEverGranted true if a member has been writable under a lease since the adoption. Until then the primary
+ *     may be writable without a lease, and stays so when it becomes unreachable
  * @param leftBehind the members that a switch or the adoption has left behind, by name
  */
 public record WriterHistory(
-        List<String> writers, String lastWritable, long writableSinceMillis, SortedMap<String, Divergence> leftBehind) {
+        List<String> writers,
+        String lastWritable,
+        long writableSinceMillis,
+        boolean leaseEverGranted,
+        SortedMap<String, Divergence> leftBehind) {
 
     /** A history with unknown writers, in which every transaction counts as confirmed. */
-    public static final WriterHistory UNKNOWN = new WriterHistory(List.of(""), "", 0, Collections.emptySortedMap());
+    public static final WriterHistory UNKNOWN =
+            new WriterHistory(List.of(""), "", 0, true, Collections.emptySortedMap());
 
     public WriterHistory {
         writers = List.copyOf(writers);
@@ -39,18 +46,16 @@ public record WriterHistory(
         return leftBehind.getOrDefault(member, Divergence.NONE);
     }
 
-    /** The history of a newly adopted group. Out-of-sync members may have diverged long before. */
-    static WriterHistory ofAdoption(SortedMap<String, Member> members, String primary, long timestampMillis) {
+    /**
+     * The history of a newly adopted group.
+     *
+     * @param writer the primary's server ID
+     * @param outOfSync the out-of-sync members, which may have diverged long before
+     */
+    static WriterHistory ofAdoption(String primary, String writer, List<String> outOfSync, long timestampMillis) {
         TreeMap<String, Divergence> leftBehind = new TreeMap<>();
-        String writer = "";
-        for (Member member : members.values()) {
-            if (member.name().equals(primary)) {
-                writer = member.serverId();
-            } else if (member.status() == MembershipStatus.OUT_OF_SYNC) {
-                leftBehind.put(member.name(), new Divergence(true, false, null));
-            }
-        }
-        return new WriterHistory(List.of(writer), primary, timestampMillis, leftBehind);
+        outOfSync.forEach(member -> leftBehind.put(member, new Divergence(true, false, null)));
+        return new WriterHistory(List.of(writer), primary, timestampMillis, false, leftBehind);
     }
 
     /**
@@ -58,7 +63,7 @@ public record WriterHistory(
      * selected.
      */
     WriterHistory withActiveWriter(String member, long timestampMillis) {
-        return new WriterHistory(newestWriter(), member, timestampMillis, leftBehind);
+        return new WriterHistory(newestWriter(), member, timestampMillis, true, leftBehind);
     }
 
     /** The last of the {@link #writers}, if there is one. */
@@ -82,7 +87,7 @@ public record WriterHistory(
             Divergence before = divergenceOf(member);
             updated.put(member, new Divergence(true, proved.test(member) && before.proved(), before.fork()));
         }
-        return new WriterHistory(all, lastWritable, writableSinceMillis, updated);
+        return new WriterHistory(all, lastWritable, writableSinceMillis, leaseEverGranted, updated);
     }
 
     /**
@@ -113,13 +118,13 @@ public record WriterHistory(
                     member,
                     divergenceOf(member).withFork(fork == null ? null : fork.withCandidate(writer, target, kind)));
         }
-        return new WriterHistory(writers, lastWritable, writableSinceMillis, updated);
+        return new WriterHistory(writers, lastWritable, writableSinceMillis, leaseEverGranted, updated);
     }
 
     WriterHistory withJoined(String member) {
         TreeMap<String, Divergence> remaining = new TreeMap<>(leftBehind);
         remaining.remove(member);
-        return new WriterHistory(writers, lastWritable, writableSinceMillis, remaining);
+        return new WriterHistory(writers, lastWritable, writableSinceMillis, leaseEverGranted, remaining);
     }
 
     /** True if all writers are known. Transactions from other servers were then not confirmed to any client. */
