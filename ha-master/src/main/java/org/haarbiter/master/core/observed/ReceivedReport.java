@@ -238,22 +238,15 @@ public record ReceivedReport(
                 || report.serverId().isEmpty()) {
             return null;
         }
-        // A truncation, a rebuild or a restore changes the server's UUID, but not the server ID by which it skips
-        // transactions.
-        Member logged = group.members().get(report.member());
-        List<String> identities = Stream.concat(
-                        Stream.of(report.serverId()), logged == null ? Stream.empty() : logged.serverIds().stream())
-                // A copy of another member once had that member's UUID, but does not skip its writes. While two members
-                // share one, either may be the writer. The source's own writes always arrive.
-                .filter(id -> (logged != null && logged.serverId().equals(id))
-                        || group.members().values().stream()
-                                .noneMatch(other -> other.serverId().equals(id)))
-                .filter(id -> source == null || !source.report.serverId().equals(id))
-                .toList();
         Position history = source == null || source.report.protocol() != kind
                 ? group.parsedMinPosition()
                 : group.parsedMinPosition().union(source.received);
-        Position own = history.guaranteedPart(identities, kind.parse(""));
+        Position own = group.history().serverIds().writtenBy(report.member(), history, kind);
+        // The log may not know this server yet. One with the primary's ID cannot replicate until it has another.
+        List<String> currentId = List.of(report.serverId());
+        if (!currentId.equals(group.history().writerHistory().newestWriter())) {
+            own = own.union(history.guaranteedPart(currentId, kind.parse("")));
+        }
         return received.covers(own) ? null : own;
     }
 

@@ -127,6 +127,7 @@ public record Group(
      *
      * @param consecutiveFailovers the group's consecutive automatic failovers
      * @param writerHistory the servers that may have written the group's history
+     * @param serverIds the member that has written under each server ID
      * @param membership the accepted and the removed members
      * @param stamps the stamps that the log has issued
      * @param kills the kills of its servers that the audit log has
@@ -134,6 +135,7 @@ public record Group(
     public record History(
             ConsecutiveFailovers consecutiveFailovers,
             WriterHistory writerHistory,
+            ServerIdHistory serverIds,
             MembershipHistory membership,
             StampHistory stamps,
             LoggedKills kills) {
@@ -141,6 +143,7 @@ public record Group(
         public static final History UNKNOWN = new History(
                 ConsecutiveFailovers.NONE,
                 WriterHistory.UNKNOWN,
+                ServerIdHistory.NONE,
                 MembershipHistory.NONE,
                 StampHistory.NONE,
                 LoggedKills.NONE);
@@ -558,6 +561,7 @@ public record Group(
             builder.overrides = maintenance.overrides().withFenced(name, null);
             builder.minPosition = newMinPosition;
             builder.membership = history.membership().withRemoved(name);
+            builder.serverIds = history.serverIds().without(name);
         });
     }
 
@@ -645,6 +649,10 @@ public record Group(
 
     Group withOverrides(OperatorOverrides newOverrides) {
         return with(builder -> builder.overrides = newOverrides);
+    }
+
+    Group withServerIds(ServerIdHistory newServerIds) {
+        return with(builder -> builder.serverIds = newServerIds);
     }
 
     Group withWriterHistory(WriterHistory newWriterHistory) {

@@ -29,6 +29,7 @@ final class GroupBuilder {
     long publishedEpoch;
     OperatorOverrides overrides;
     WriterHistory writerHistory;
+    ServerIdHistory serverIds;
     PendingHooks pendingHooks;
     MembershipHistory membership;
     StampHistory stamps;
@@ -58,6 +59,7 @@ final class GroupBuilder {
         this.publishedEpoch = original.dns().publishedEpoch();
         this.overrides = original.maintenance().overrides();
         this.writerHistory = original.history().writerHistory();
+        this.serverIds = original.history().serverIds();
         this.pendingHooks = original.pendingHooks();
         this.unfinishedSwitch = original.unfinishedSwitch();
         this.kills = original.history().kills();
@@ -77,7 +79,7 @@ final class GroupBuilder {
                 phase,
                 members,
                 new Group.Maintenance(pause, downtimes, overrides),
-                new Group.History(consecutiveFailovers, writerHistory, membership, stamps, kills),
+                new Group.History(consecutiveFailovers, writerHistory, serverIds, membership, stamps, kills),
                 new Group.DnsState(classes, serving, publishedEpoch),
                 pendingHooks,
                 unfinishedSwitch);

@@ -1,7 +1,5 @@
 package org.haarbiter.master.core.state;
 
-import java.util.List;
-import java.util.stream.Stream;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MemberReport;
 import org.jspecify.annotations.Nullable;
@@ -13,7 +11,6 @@ import org.jspecify.annotations.Nullable;
  * @param site the member's site
  * @param address the address at which clients and replicas reach the member; only an operator changes it
  * @param serverId the server's persistent identity
- * @param formerServerIds the identities with which it was logged before. A SQL server gets a new one in each truncation and rebuild
  * @param electable whether the settings allow an automatic promotion
  * @param status the member's relation to the current primary
  * @param donor the member from which this one is rebuilt, until it replicates again; null if no rebuild is pending
@@ -26,20 +23,12 @@ public record Member(
         String site,
         HostPort address,
         String serverId,
-        List<String> formerServerIds,
         boolean electable,
         MembershipStatus status,
         @Nullable String donor,
         @Nullable AutoRebuild autoRebuild,
         AckRole ackRole,
         @Nullable Addition addition) {
-
-    /** An agent must not be able to grow the replicated state without limit. */
-    private static final int MAX_FORMER_IDS = 16;
-
-    public Member {
-        formerServerIds = List.copyOf(formerServerIds);
-    }
 
     /** Creates a member without an automatic rebuild. */
     public Member(
@@ -50,7 +39,7 @@ public record Member(
             boolean electable,
             MembershipStatus status,
             @Nullable String donor) {
-        this(name, site, address, serverId, List.of(), electable, status, donor, null, AckRole.SYNC, null);
+        this(name, site, address, serverId, electable, status, donor, null, AckRole.SYNC, null);
     }
 
     /** The member as its agent reports it. */
@@ -59,29 +48,12 @@ public record Member(
                 report.member(), report.site(), report.address(), report.serverId(), report.electable(), status, null);
     }
 
-    /** The current and the former identities that are known. */
-    public List<String> serverIds() {
-        return Stream.concat(formerServerIds.stream(), Stream.of(serverId))
-                .filter(id -> !id.isEmpty())
-                .toList();
-    }
-
-    /** This member with the identities of its earlier record. */
-    Member withIdentitiesOf(Member earlier) {
-        List<String> former =
-                earlier.serverIds().stream().filter(id -> !id.equals(serverId)).toList();
-        List<String> newest = former.subList(Math.max(0, former.size() - MAX_FORMER_IDS), former.size());
-        return new Member(
-                name, site, address, serverId, newest, electable, status, donor, autoRebuild, ackRole, addition);
-    }
-
     Member withStatus(MembershipStatus newStatus) {
         return new Member(
                 name,
                 site,
                 address,
                 serverId,
-                formerServerIds,
                 electable,
                 newStatus,
                 newStatus == MembershipStatus.OUT_OF_SYNC ? donor : null,
@@ -92,8 +64,7 @@ public record Member(
 
     /** This member with another role. */
     public Member withAckRole(AckRole role) {
-        return new Member(
-                name, site, address, serverId, formerServerIds, electable, status, donor, autoRebuild, role, addition);
+        return new Member(name, site, address, serverId, electable, status, donor, autoRebuild, role, addition);
     }
 
     /** This member at the site and address of its earlier record. */
@@ -103,7 +74,6 @@ public record Member(
                 earlier.site,
                 earlier.address,
                 serverId,
-                formerServerIds,
                 electable,
                 status,
                 donor,
@@ -114,18 +84,7 @@ public record Member(
 
     /** This member at another address. */
     public Member withAddress(HostPort newAddress) {
-        return new Member(
-                name,
-                site,
-                newAddress,
-                serverId,
-                formerServerIds,
-                electable,
-                status,
-                donor,
-                autoRebuild,
-                ackRole,
-                addition);
+        return new Member(name, site, newAddress, serverId, electable, status, donor, autoRebuild, ackRole, addition);
     }
 
     /** This member as a new one, without a rebuild. */
@@ -135,7 +94,6 @@ public record Member(
                 site,
                 address,
                 serverId,
-                formerServerIds,
                 electable,
                 MembershipStatus.OUT_OF_SYNC,
                 null,
@@ -155,7 +113,6 @@ public record Member(
                 site,
                 address,
                 serverId,
-                formerServerIds,
                 electable,
                 status,
                 rebuild.stage() == AutoRebuild.Stage.ENDED ? null : rebuild.donor(),
@@ -166,7 +123,6 @@ public record Member(
 
     /** This member with a rebuild that has no limits. It replaces an automatic one. */
     Member withDonor(String newDonor) {
-        return new Member(
-                name, site, address, serverId, formerServerIds, electable, status, newDonor, null, ackRole, addition);
+        return new Member(name, site, address, serverId, electable, status, newDonor, null, ackRole, addition);
     }
 }

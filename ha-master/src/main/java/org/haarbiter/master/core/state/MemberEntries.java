@@ -89,8 +89,9 @@ public final class MemberEntries {
         }
 
         private Group.History initialHistory(@Nullable Group outdated, long epoch, long index) {
-            Member primary = members.get(initial.primary());
-            String writer = primary == null ? "" : primary.serverId();
+            TreeMap<String, String> serverIds = new TreeMap<>();
+            members.forEach((name, member) -> serverIds.put(name, member.serverId()));
+            String writer = serverIds.getOrDefault(initial.primary(), "");
             List<String> outOfSync = members.values().stream()
                     .filter(member -> member.status() == MembershipStatus.OUT_OF_SYNC)
                     .map(Member::name)
@@ -99,6 +100,9 @@ public final class MemberEntries {
             return new Group.History(
                     ConsecutiveFailovers.NONE,
                     WriterHistory.ofAdoption(initial.primary(), writer, outOfSync, timestampMillis),
+                    protocol.gtidBased()
+                            ? ServerIdHistory.ofAdoption(serverIds, initial.primary())
+                            : ServerIdHistory.NONE,
                     MembershipHistory.NONE,
                     new StampHistory(id, secretId, epoch, Revisions.NONE),
                     outdated == null ? LoggedKills.NONE : outdated.history().kills());
@@ -390,11 +394,11 @@ public final class MemberEntries {
                 return null;
             }
             boolean known = current.members().containsKey(member.name());
-            Member joined = known && current.protocol().gtidBased()
-                    ? member.withIdentitiesOf(current.member(member.name()))
-                    : member;
-            Group next = current.withMember(joined.withStatus(MembershipStatus.IN_SYNC))
+            Group next = current.withMember(member.withStatus(MembershipStatus.IN_SYNC))
                     .withWriterHistory(current.history().writerHistory().withJoined(member.name()));
+            if (current.protocol().gtidBased()) {
+                next = next.withServerIds(current.history().serverIds().withReplica(member.name(), member.serverId()));
+            }
             boolean rejoins = known && current.member(member.name()).addition() == null;
             String message = member.name()
                     + (rejoins ? " has rejoined as a replica" : " is a new replica")

@@ -363,6 +363,10 @@ public final class SwitchEntries {
                     .withWriterHistory(writerHistory(current, target))
                     .withAckRoles(acks.roles())
                     .withAckRoles(Map.of(candidate, AckRole.SYNC));
+            if (current.protocol().gtidBased()) {
+                ServerIdHistory serverIds = current.history().serverIds();
+                next = next.withServerIds(serverIds.withPrimary(candidate, writerId, target, current.protocol()));
+            }
             // The new primary has no peer list yet, so it cannot get a peer lease at this epoch until the log records
             // one.
             next = next.withRequiredAcks(acks.lostSite().isEmpty() ? next.initialAcks() : 0)
