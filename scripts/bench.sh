@@ -31,7 +31,7 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
        scripts/bench.sh dns-propagation [--runs N] [--profile fast|normal|wan] [--json]
        scripts/bench.sh member [--runs N] [--shards 16,1000] [--beside CHECKOUT] [--throughput-only | --lookups-only | --idle-only] [--rounds N] [--seconds N] [--json]
        scripts/bench.sh migration [--members N] [--json]
-       scripts/bench.sh simulate [--seeds N] [--from N] [--step N] [--seed N] [--groups N]
+       scripts/bench.sh simulate [--seeds N] [--from N] [--step N] [--seed N] [--groups N] | --minutes N [--offset M]
        scripts/bench.sh fuzz [--inputs N] [--seed N]
        scripts/bench.sh beside CHECKOUT ROUNDS failover|idle [OPTION]...
 
@@ -119,6 +119,8 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
   simulate   Runs the arbiter's cores through N simulated histories with faults, and checks the invariants in each. With --groups,
              each history is a mass failure in a fleet of that size, with repeated leader changes and group moves.
              --from 8 --step 10 runs only the seeds with late, missing and partial probe responses.
+               --minutes N      Run seeds of all ranges for this long.
+               --offset M       Skip the first M seeds of each range, modulo 50,000,000.
   fuzz       Feeds N malformed inputs (default 1,500,000) to each network decoder, and prints how many were accepted. Exits
              with 1 at the first input that is neither handled nor rejected cleanly, and prints it.
   beside     Runs failover or idle alternately in another checkout (git worktree add CHECKOUT REVISION) and in this one, ROUNDS times

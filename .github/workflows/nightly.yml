@@ -61,23 +61,13 @@ jobs:
     uses: ./.github/workflows/run-tests.yml
     with:
       name: simulate
-      # The first seeds are those of SeedRange.
-      command: |
-        xargs -L 1 scripts/bench.sh simulate <<EOF
-        --from 1 --seeds 2000
-        --from 500000001 --seeds 200
-        --from 600000001 --seeds 100
-        --from 700000001 --seeds 100
-        --from 800000001 --seeds 200
-        --from 900000001 --seeds 100
-        --from 950000001 --seeds 200
-        --from 1000000001 --seeds 200
-        --from 1100000001 --seeds 40
-        --from 1200000001 --seeds 100
-        --from 1700000001 --seeds 100
-        --groups 3 --seeds 100
-        --groups 200 --seeds 1
-        EOF
+      command: scripts/bench.sh simulate --minutes 30 --offset ${{ github.run_id }}
+
+  simulate-fleet:
+    uses: ./.github/workflows/run-tests.yml
+    with:
+      name: simulate-fleet
+      command: scripts/bench.sh simulate --groups 200 --seeds 1
 
   demo:
     uses: ./.github/workflows/run-tests.yml

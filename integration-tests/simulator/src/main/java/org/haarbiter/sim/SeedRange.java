@@ -26,10 +26,18 @@ enum SeedRange {
     /** As {@link #UNATTENDED}, for lossless SQL groups with {@link StoppedReplicaFaults}. */
     STOPPED_REPLICAS(1_700_000_001);
 
+    /** The number of seeds that every range has at least. */
+    private static final int SIZE = 50_000_000;
+
     final int firstSeed;
 
     SeedRange(int firstSeed) {
         this.firstSeed = firstSeed;
+    }
+
+    /** The seed at this distance from the first. A distance beyond the end of the range wraps around. */
+    long seedAt(long offset) {
+        return firstSeed + offset % SIZE;
     }
 
     static SeedRange of(long seed) {

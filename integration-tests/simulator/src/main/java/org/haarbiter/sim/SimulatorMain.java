@@ -1,11 +1,21 @@
 package org.haarbiter.sim;
 
+import java.util.function.LongPredicate;
+import java.util.function.LongFunction;
+import java.util.concurrent.TimeUnit;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.TreeSet;
+import java.util.Set;
 import java.io.PrintStream;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 
-/** Runs seeds from the command line: {@code --seeds N [--from S] [--step N]}, or {@code --seed S [--verbose]}. {@code --groups N} runs mass failures. */
+/**
+ * Runs seeds from the command line: {@code --seeds N [--from S] [--step N]}, or {@code --seed S [--verbose]}. With
+ * either, {@code --groups N} runs mass failures. {@code --minutes N [--offset M]} runs seeds of all ranges.
+ */
 public final class SimulatorMain {
     private static final int MAX_DETAILED_FAILURES = 5;
 
@@ -13,6 +23,12 @@ public final class SimulatorMain {
     private static final int PROGRESS_INTERVAL = 5_000;
 
     private static final int MAX_GROUPS = 5_000;
+
+    /** The number of groups in the mass failures of a timed run. */
+    private static final int SMALL_FLEET = 3;
+
+    /** The first two arguments of {@link Simulation#run(long, int, boolean)}. */
+    record Run(long seed, int groups) {}
 
     private SimulatorMain() {}
 
@@ -22,10 +38,14 @@ public final class SimulatorMain {
         long seeds = 2_000;
         long step = 1;
         int groups = 0;
+        long minutes = 0;
+        long offset = 0;
+        Set<String> options = new TreeSet<>();
         boolean singleSeed = false;
         boolean verbose = false;
         for (int i = 0; i < arguments.length; i++) {
             String option = arguments[i];
+            options.add(option);
             if (option.equals("--verbose")) {
                 verbose = true;
             } else if (i + 1 < arguments.length && arguments[i + 1].matches("\\d{1,18}")) {
@@ -35,6 +55,8 @@ public final class SimulatorMain {
                     case "--groups" -> groups = (int) Math.min(value, MAX_GROUPS + 1);
                     case "--from" -> from = value;
                     case "--step" -> step = value;
+ case "--minutes" -> minutes = value;
+ case "--offset" -> offset = value;
                     case "--seed" -> {
                         from = value;
                         seeds = 1;
@@ -52,6 +74,13 @@ public final class SimulatorMain {
         if (step == 0) {
             usage("--step 0");
         }
+        if (options.removeAll(Set.of("--minutes", "--offset"))) {
+            if (minutes == 0 || !options.isEmpty()) {
+                System.err.println("A timed run takes only --minutes, which must be at least 1, and --offset.");
+                System.exit(2);
+            }
+            System.exit(runAllRanges(minutes, offset, System.out) ? 0 : 1);
+        }
         if (singleSeed) {
             Simulation.Result result = Simulation.run(from, groups, verbose);
             report(result, groups, System.out);
@@ -62,13 +91,50 @@ public final class SimulatorMain {
 
     private static void usage(String option) {
         System.err.println("'" + option
-                + "' is not a valid option (--seeds N, --from N, --step N, --seed N, --groups N, --verbose)");
+                + "' is not a valid option (--seeds N, --from N, --step N, --seed N, --groups N, --verbose,"
+ + " --minutes N, --offset N)");
         System.exit(2);
     }
 
     /** Runs the seeds {@code from}, {@code from + step} and so on, on all cores. Returns true if all of them passed. */
     static boolean runSeeds(long from, long step, long seeds, int groups, PrintStream out) throws InterruptedException {
+        return runAll(index -> new Run(from + index * step, groups), index -> index < seeds, out);
+    }
+
+    private static boolean runAllRanges(long minutes, long offset, PrintStream out) throws InterruptedException {
         long startNanos = System.nanoTime();
+        int roundSize = round(offset, 0).size();
+        return runAll(
+                index -> round(offset, index / roundSize).get((int) (index % roundSize)),
+                index -> System.nanoTime() - startNanos < TimeUnit.MINUTES.toNanos(minutes),
+                out);
+    }
+
+    /**
+     * One round of a timed run: the next seeds of each range, and a mass failure. The ranges with random faults get the
+     * most seeds, because their histories differ the most.
+     *
+     * @param offset how many seeds of each range precede those of round 0
+     */
+    static List<Run> round(long offset, long number) {
+        List<Run> runs = new ArrayList<>();
+        for (SeedRange range : SeedRange.values()) {
+            int seeds = switch (range) {
+                case GENERAL, COMBINED, UNATTENDED -> 8;
+                default -> 1;
+            };
+            for (int i = 0; i < seeds; i++) {
+                runs.add(new Run(range.seedAt(offset + number * seeds + i), 0));
+            }
+        }
+        runs.add(new Run(SeedRange.GENERAL.seedAt(offset + number), SMALL_FLEET));
+        return runs;
+    }
+
+    /** Starts the runs 0, 1 and so on, for as long as {@code mayStart} accepts their index. */
+    private static boolean runAll(LongFunction<Run> runs, LongPredicate mayStart, PrintStream out) throws InterruptedException {
+        long startNanos = System.nanoTime();
+        AtomicLong completed = new AtomicLong();
         AtomicLong next = new AtomicLong();
         AtomicInteger failures = new AtomicInteger();
         TreeMap<String, Long> counts = new TreeMap<>();
@@ -76,20 +142,20 @@ public final class SimulatorMain {
         for (int i = 0; i < threads.length; i++) {
             threads[i] = new Thread(
                     () -> {
-                        for (long index = next.getAndIncrement(); index < seeds; index = next.getAndIncrement()) {
-                            long seed = from + index * step;
-                            Simulation.Result result = Simulation.run(seed, groups, false);
+                        for (long index = next.getAndIncrement(); mayStart.test(index); index = next.getAndIncrement()) {
+                            Run run = runs.apply(index);
+                            Simulation.Result result = Simulation.run(run.seed(), run.groups(), false);
                             synchronized (counts) {
                                 result.counts().forEach((name, count) -> counts.merge(name, count, Long::sum));
                                 if (result.invariant() != null) {
                                     if (failures.incrementAndGet() <= MAX_DETAILED_FAILURES) {
-                                        report(result, groups, out);
+                                        report(result, run.groups(), out);
                                     } else {
-                                        out.println("---- seed " + seed + " failed: " + result.invariant());
+                                        out.println("---- seed " + run.seed() + groupsOption(run.groups()) + " failed: " + result.invariant());
                                     }
                                 }
-                                if (index > 0 && index % PROGRESS_INTERVAL == 0) {
-                                    out.println(index + " of " + seeds + " seeds, " + failures + " failed");
+                                if (completed.incrementAndGet() % PROGRESS_INTERVAL == 0) {
+                                    out.println(completed + " seeds, " + failures + " failed");
                                 }
                             }
                         }
@@ -104,6 +170,7 @@ public final class SimulatorMain {
         for (Thread thread : threads) {
             thread.join();
         }
+        long seeds = completed.get();
         double seconds = (System.nanoTime() - startNanos) / 1e9;
         synchronized (counts) {
             counts.forEach((name, count) -> out.printf("%-40s %12d%n", name, count));
@@ -121,6 +188,10 @@ public final class SimulatorMain {
         out.println("---- seed " + result.seed() + " failed: " + result.message());
         result.recentEvents().forEach(out::println);
         out.println("reproduce with: scripts/bench.sh simulate --seed " + result.seed()
-                + (groups > 0 ? " --groups " + groups : "") + " --verbose");
+                + groupsOption(groups) + " --verbose");
+    }
+
+    private static String groupsOption(int groups) {
+        return groups > 0 ? " --groups " + groups : "";
     }
 }
