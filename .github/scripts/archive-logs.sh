@@ -3,10 +3,10 @@
 set -euo pipefail
 shopt -s nullglob
 
-mkdir -p target/{tests,chaos}
+mkdir -p target/{tests,chaos,faults}
 {
   find target -maxdepth 1 -name '*.log' -print0
-  find target/{tests,chaos} -type f -print0
+  find target/{tests,chaos,faults} -type f -print0
   for directory in /dev/shm/ha-arbiter-*; do
     # -xdev skips the root file systems that an interrupted test has left mounted. Numbered logs are RocksDB's data.
     find "$directory" -xdev -type f \( -name '*.log' -o -name '*.out' -o -name log -o -name '*.jsonl' \) ! -regex '.*/[0-9]+\.log' -print0

@@ -57,6 +57,31 @@ jobs:
       name: soak-${{ matrix.engine }}
       command: scripts/chaos.sh --engine ${{ matrix.engine }} --soak 200 --seed ${{ github.run_id }}
 
+  # GuaranteeTestsPageTest requires every fault scenario here, and every benchmark that guarantee-tests.md cites.
+  guarantees:
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - name: faults-mysql
+            command: scripts/bench.sh faults --engine mysql
+          - name: faults-mariadb
+            command: scripts/bench.sh faults --engine mariadb
+          - name: faults-redis
+            command: scripts/bench.sh faults --engine redis
+          - name: faults-opt-in
+            command: scripts/bench.sh faults --engine mysql --scenario short-pauses --scenario light-packet-loss --scenario full-disk
+          - name: crash-rejoin
+            command: scripts/bench.sh crash-rejoin --crashes 50
+          - name: switchover
+            command: scripts/bench.sh failover --fault switchover
+          - name: load
+            command: scripts/bench.sh load --profile normal
+    uses: ./.github/workflows/run-tests.yml
+    with:
+      name: ${{ matrix.name }}
+      command: ${{ matrix.command }}
+
   simulate:
     uses: ./.github/workflows/run-tests.yml
     with:

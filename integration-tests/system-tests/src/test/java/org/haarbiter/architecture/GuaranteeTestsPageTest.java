@@ -10,14 +10,18 @@ import java.util.Locale;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.haarbiter.testkit.Checkout;
+import org.haarbiter.testkit.cluster.FaultScenario;
 import org.haarbiter.testkit.cluster.FaultScenarios;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** The page that lists each guarantee with its test is complete, and names only what exists. */
+/** The page that lists each guarantee with its test is complete, and names only what exists and runs nightly. */
 class GuaranteeTestsPageTest {
     private static final String PAGE = "docs/reference/guarantee-tests.md";
+
+    private record FaultRun(FaultScenario scenario, String engine) {}
 
     @ParameterizedTest
     @ValueSource(strings = {"guarantees.md", "design-notes.md"})
@@ -37,7 +41,7 @@ class GuaranteeTestsPageTest {
 
     @ParameterizedTest
     @MethodSource("commandCells")
-    void commandExists(String cell) throws IOException {
+    void commandExistsAndRunsNightly(String cell) throws IOException {
         assertThat(cell).matches("`(scripts/bench\\.sh|system_test|unit_test) [^`]+`.*");
         String command = findAll("`([^`]+)`", cell).get(0);
         String[] words = command.split(" ", -1);
@@ -48,10 +52,44 @@ class GuaranteeTestsPageTest {
                 List<String> usage = findAll("(scripts/bench\\.sh " + words[1] + " .*(?:\n +\\[.*)*)", read(words[0]));
                 assertThat(usage).as("the usage of " + words[1]).isNotEmpty();
                 assertThat(findAll("(--[\\w-]+)", usage.get(0))).containsAll(findAll(" (--[\\w-]+)", command));
-                // Throws for an unknown name.
-                findAll("--scenario (\\S+)", command).forEach(FaultScenarios::named);
+                if (words[1].equals("faults")) {
+                    assertThat(nightlyFaultRuns()).containsAll(faultRuns(command));
+                } else {
+                    assertThat(nightlyCommands()).anyMatch(nightly -> (nightly + " ").startsWith(command + " "));
+                }
             }
         }
+    }
+
+    @Test
+    void everyFaultScenarioRunsNightly() throws IOException {
+        assertThat(nightlyFaultRuns().stream().map(FaultRun::scenario)).containsAll(FaultScenarios.ALL);
+    }
+
+    private static List<String> nightlyCommands() throws IOException {
+        return findAll("(?m)^ +command: (.+)$", read(".github/workflows/nightly.yml"));
+    }
+
+    private static List<FaultRun> nightlyFaultRuns() throws IOException {
+        return nightlyCommands().stream()
+                .filter(command -> command.startsWith("scripts/bench.sh faults"))
+                .flatMap(command -> faultRuns(command).stream())
+                .toList();
+    }
+
+    /** What a command {@code bench.sh faults} runs. Throws for an unknown scenario. */
+    private static List<FaultRun> faultRuns(String command) {
+        List<String> names = findAll("--scenario (\\S+)", command);
+        List<String> engines = findAll("--engine (\\S+)", command);
+        Stream<FaultScenario> scenarios = names.isEmpty()
+                ? FaultScenarios.ALL.stream().filter(FaultScenario::runByDefault)
+                : names.stream().map(FaultScenarios::named);
+        List<FaultRun> runs = scenarios
+                .flatMap(scenario -> scenario.engines().stream().map(engine -> new FaultRun(scenario, engine.label())))
+                .filter(run -> engines.isEmpty() || engines.contains(run.engine()))
+                .toList();
+        assertThat(runs).as(command).isNotEmpty();
+        return runs;
     }
 
     private static void assertTestExists(String module, String test) throws IOException {

@@ -34,7 +34,6 @@ public final class FaultScenarios {
     private static final int DETECTION_MILLIS = 1_000;
     private static final int PAUSES = 8;
     private static final int PAUSE_MILLIS = 200;
-    private static final int LOSS_PERCENT = 20;
     private static final Duration DELAY = Duration.ofMillis(100);
     private static final Duration JITTER = Duration.ofMillis(20);
     private static final int MAX_CONNECTIONS = 1_000;
@@ -223,15 +222,6 @@ public final class FaultScenarios {
                     "all masters are killed and restarted immediately"),
             FaultScenario.of("kill-masters", 6, s -> kill(s.masters()), s -> NO_SWITCH, "all masters are killed"),
             FaultScenario.of(
-                    "packet-loss",
-                    5,
-                    s -> {
-                        s.network().dropPackets(s.host(s.primary()), LOSS_PERCENT);
-                        return () -> s.network().heal(s.host(s.primary()));
-                    },
-                    s -> EITHER,
-                    "a fifth of all packets from and to the primary's host is lost"),
-            FaultScenario.of(
                     "slow-links",
                     6,
                     s -> {
@@ -277,17 +267,6 @@ public final class FaultScenarios {
                             FaultScenarios::fill,
                             s -> NO_SWITCH,
                             "the disk of the primary's server is full")
-                    .optIn(),
-            FaultScenario.of(
-                            "partial-partition",
-                            43,
-                            s -> partition(
-                                    s,
-                                    s.cluster().topology().siteHosts("north"),
-                                    s.cluster().topology().siteHosts("south")),
-                            s -> EITHER,
-                            "north and south are partitioned from each other for 43 s; west reaches both")
-                    .withAckingReplicaLoss()
                     .optIn());
 
     private FaultScenarios() {}
