@@ -3,11 +3,9 @@ package org.haarbiter.sim;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
-import java.util.HashSet;
 import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Supplier;
@@ -30,6 +28,7 @@ import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.PolicyEntries;
 import org.haarbiter.master.core.state.SwitchEntries;
 import org.haarbiter.master.core.state.Trigger;
+import org.haarbiter.sim.WriteLedger.Write;
 import org.jspecify.annotations.Nullable;
 
 /** Records the complete history of a simulation run, and checks the design's invariants against it. */
@@ -74,15 +73,12 @@ final class InvariantChecker {
     private static final long HEARTBEAT_TIMEOUT_NANOS = 500_000_000;
     private static final long SLACK_NANOS = 100_000_000;
 
-    private record AckedWrite(long transaction, long nanos) {}
-
     private static final class GroupHistory {
         final TreeMap<String, Long> writerEpochs = new TreeMap<>();
         final WriteLedger ledger = new WriteLedger();
-        final ArrayList<AckedWrite> recentWrites = new ArrayList<>();
 
-        /** Transactions acknowledged to clients while configuration drift had disabled semi-sync, by server. */
-        final TreeMap<String, List<Long>> tamperedWrites = new TreeMap<>();
+        /** When the durability policy last changed. */
+        long policyNanos = Long.MIN_VALUE;
 
         /**
          * True if the latest primary was selected by the lossless proof, so that no replica still sends acks to the
@@ -102,25 +98,8 @@ final class InvariantChecker {
         /** The group's replicas at the time the latest primary was selected. */
         List<String> replicas = List.of();
 
-        /**
-         * Transactions committed while configuration drift had disabled semi-sync and the Raft log required no acks, by
-         * server.
-         */
-        final TreeMap<String, List<Long>> writesWithoutAck = new TreeMap<>();
-
-        /**
-         * The current primary's writes that depended on an ack from an unmanaged replica. They are guaranteed once the arbiter must have detected that replica.
-         */
-        final List<Long> externallyAcked = new ArrayList<>();
-
-        /** The primary's report on which the leader based each proposal, in seeds with {@link ExternalReplicaFaults}. */
+        /** The primary's report on which the leader based each proposal. */
         final IdentityHashMap<LogEntry, ReceivedReport> reports = new IdentityHashMap<>();
-
-        /** Every write that a client saw acknowledged, whether or not a guarantee covered it. */
-        final Set<Long> everAcked = new HashSet<>();
-
-        /** The subset of {@link #everAcked} from the times when configuration drift had disabled semi-sync. */
-        final Set<Long> ackedDuringDrift = new HashSet<>();
 
         /** The transactions that restores have erased from a server. */
         final TreeSet<Long> erased = new TreeSet<>();
@@ -162,22 +141,26 @@ final class InvariantChecker {
             lossAccepted = true;
         }
 
+        boolean acceptsLossAt(long epoch) {
+            return lossAccepted && epoch >= lossEpoch;
+        }
+
+        boolean claimsNoLoss(long epoch) {
+            DataLoss claim = claims.get(epoch);
+            return claim != null && !claim.mayLoseWrites();
+        }
+
         /** The primary of each epoch, according to the goals that agents accepted. */
         final TreeMap<Long, String> primaries = new TreeMap<>();
 
-        /** The latest acknowledged write of a lossless group; 0 for none. Replicas receive writes in order. */
-        long replicatedWrite;
+        /** The latest acknowledged write of a lossless group; null for none. Replicas receive writes in order. */
+        @Nullable
+        Write replicatedWrite;
 
         long replicatedEpoch;
 
-        /** The writes that succeeded without an ack, because a client cancelled a commit. */
-        final List<Long> cancelled = new ArrayList<>();
-
         /** The loss that the latest selection of each epoch has claimed. */
         final TreeMap<Long, DataLoss> claims = new TreeMap<>();
-
-        /** The writes that the latest writable server has acknowledged, under any durability policy. */
-        final List<Long> termWrites = new ArrayList<>();
 
         long lastAckNanos = Long.MIN_VALUE;
 
@@ -329,13 +312,8 @@ final class InvariantChecker {
                 && newGroup.requiredAcks() > oldGroup.requiredAcks()) {
             // The entry is based on a probe from before semi-sync was disabled, so the leader cannot have known of
             // these writes.
-            List<Long> unnoticed = history.writesWithoutAck.remove(newGroup.primary());
-            if (unnoticed != null) {
-                history.ledger.exempt(unnoticed::contains, Exemption.SETTINGS_CHANGED);
-                history.tamperedWrites
-                        .computeIfAbsent(newGroup.primary(), name -> new ArrayList<>())
-                        .addAll(unnoticed);
-            }
+            writesDuringDrift(simGroup(newGroup).server(newGroup.primary()))
+                    .forEach(write -> write.exemptions.add(Exemption.SETTINGS_CHANGED));
         }
         if (newGroup.phase() instanceof Phase.Steady) {
             history.switchStartNanos = Long.MAX_VALUE;
@@ -371,10 +349,9 @@ final class InvariantChecker {
         }
         if (oldGroup != null && oldGroup.durability() != newGroup.durability()) {
             history.ledger.exempt(write -> true, Exemption.NOT_LOSSLESS);
-            history.externallyAcked.clear();
-            history.recentWrites.clear();
+            history.policyNanos = world.eventQueue.now();
         }
-        if (oldGroup == null && newGroup.epoch() == 1 && world.restores == 0 && history.replicatedWrite != 0) {
+        if (oldGroup == null && newGroup.epoch() == 1 && world.restores == 0) {
             // A member that had not reported when the adoption was proposed may have acknowledged writes since.
             excuseUncountedAck(
                     history,
@@ -391,29 +368,27 @@ final class InvariantChecker {
      * fail next.
      */
     private void checkReplicated(GroupHistory history, @Nullable Group before, Group group, Supplier<String> event) {
-        long write = history.replicatedWrite;
-        if (!history.ledger.isGuaranteed(write) || isReplicated(group, write)) {
+        Write latest = history.replicatedWrite;
+        if (latest == null || !latest.isGuaranteed() || isReplicated(group, latest.transaction)) {
             return;
         }
-        if (history.reusedGtids
+        long write = latest.transaction;
+        boolean skipped = history.reusedGtids
                 && group.replicas().stream()
                         .map(replica -> simGroup(group).server(replica.name()))
-                        .anyMatch(replica -> replica.hasGtid(write) && !replica.contains(write))) {
-            // The replica has skipped it. A promotion will exempt it as REUSED_GTID.
-            return;
-        }
-        if (history.unreported.contains(write)
-                && !simGroup(group).server(group.primary()).contains(write)) {
-            // The promotion will exempt it as UNDETECTED_RESTORE.
-            return;
-        }
+                        .anyMatch(replica -> replica.hasGtid(write) && !replica.contains(write));
+        boolean erased = history.unreported.contains(write)
+                && !latest.isOn(simGroup(group).server(group.primary()));
         // A restored log does not describe the servers, and an operator may accept a loss. No later entry may add to
         // that.
-        if ((world.restores == 0 && !history.lossAccepted)
-                || (before != null
-                        && before.epoch() == group.epoch()
-                        && history.replicatedEpoch == group.epoch()
-                        && isReplicated(before, write))) {
+        boolean causedByEntry = before != null
+                && before.epoch() == group.epoch()
+                && history.replicatedEpoch == group.epoch()
+                && isReplicated(before, write);
+        if (!world.excuses(Exemption.REUSED_GTID, skipped)
+                && !world.excuses(Exemption.UNDETECTED_RESTORE, erased)
+                && !world.excuses(Exemption.RESTORED_MASTERS, world.restores > 0 && !causedByEntry)
+                && !world.excuses(Exemption.ACCEPTED_LOSS, history.lossAccepted && !causedByEntry)) {
             throw violation(
                     UNDER_REPLICATED,
                     "after " + event.get() + ", fewer than " + group.requiredAcks() + " sync replicas have received "
@@ -436,26 +411,25 @@ final class InvariantChecker {
      * client outside the group. Invariant 3 still covers the write while its agent runs.
      */
     private void excuseUncountedAck(GroupHistory history, Group group, SimServer writer, Collection<Member> counted) {
-        long write = history.replicatedWrite;
-        if (!writer.contains(write) || isReplicated(group, write)) {
+        Write write = history.replicatedWrite;
+        if (write == null || !write.isOn(writer) || isReplicated(group, write.transaction)) {
             return;
         }
         SimGroup servers = simGroup(group);
         List<SimServer> holders = servers.servers.stream()
-                .filter(server -> !server.name.equals(group.primary()) && server.hasReceived(write))
+                .filter(server -> !server.name.equals(group.primary()) && server.hasReceived(write.transaction))
                 .filter(server ->
                         counted.stream().noneMatch(member -> member.name().equals(server.name))
                                 || (server.acksTampered && !group.isInSyncSet(server.name)))
                 .toList();
-        if (holders.isEmpty()) {
+        if (!world.excuses(Exemption.OUTSIDE_CLIENT, !holders.isEmpty())) {
             return;
         }
         world.count("acked-by-uncounted-member");
-        history.replicatedWrite = 0;
+        history.replicatedWrite = null;
         if (holders.stream().noneMatch(holder -> servers.agent(holder.name).isUp())) {
             // No report can show that the member has it.
-            history.termWrites.remove(Long.valueOf(write));
-            onExternalAck(writer, write);
+            exemptUntilDetected(write, Exemption.OUTSIDE_CLIENT);
         }
     }
 
@@ -468,7 +442,7 @@ final class InvariantChecker {
 
     /** Records the primary's latest report at the time the leader proposed an entry. */
     void onProposed(SimMaster leader, LogEntry entry) {
-        Group group = world.identifiesReplicas ? leader.arbiter().state().group(entry.group()) : null;
+        Group group = leader.arbiter().state().group(entry.group());
         ReceivedReport primary =
                 group == null ? null : leader.arbiter().reportsOf(group.name()).get(group.primary());
         if (group != null && primary != null && primary.report().instance().equals(group.primaryInstance())) {
@@ -479,40 +453,47 @@ final class InvariantChecker {
     /** Records a write that a cancellation has completed without an ack. */
     void onCancelled(SimServer server, long transaction) {
         world.count("commit-cancelled");
-        history(server.group.name).cancelled.add(transaction);
-        history(server.group.name).ledger.add(transaction, Exemption.CANCELLED);
+        recordWrite(server, transaction, Exemption.CANCELLED);
     }
 
-    /** Checks that a candidate has the cancelled commits of which the selecting leader had a report. Nothing protects the others. */
+    /**
+     * Guarantees the cancelled commits of which the selecting leader had a report, and checks that the candidate has
+     * them. Nothing protects the others.
+     */
     private void checkCancelledCommits(GroupHistory history, SwitchEntries.CandidateSelected chosen, Group oldGroup) {
         ReceivedReport report = history.reports.get(chosen);
-        for (long transaction : history.cancelled) {
-            SimGroup group = simGroup(oldGroup);
-            if (report != null
+        for (Write write : history.ledger.undecided(Exemption.CANCELLED)) {
+            boolean reported = report != null && write.server.includes(report.cancelledUpTo(), write.transaction);
+            write.decide(Exemption.CANCELLED, reported);
+            if (reported
                     && oldGroup.isLosslessByAcks()
-                    && !history.lossAccepted
-                    && group.server(oldGroup.primary()).includes(report.cancelledUpTo(), transaction)
-                    && !group.server(chosen.candidate()).hasReceived(transaction)) {
+                    && !simGroup(oldGroup).server(chosen.candidate()).hasReceived(write.transaction)
+                    && !world.excuses(Exemption.ACCEPTED_LOSS, history.lossAccepted)) {
                 throw violation(
                         "3 no acknowledged write is lost",
-                        chosen.candidate() + " is selected without the cancelled commit "
-                                + SimServer.format(transaction));
+                        chosen.candidate() + " is selected without the cancelled commit " + write);
             }
         }
-        history.cancelled.clear();
     }
 
     /** Records a write that committed only because an unmanaged replica acknowledged it. */
     void onExternalAck(SimServer server, long transaction) {
         world.count("acked-by-unmanaged-replica");
-        history(server.group.name).ledger.add(transaction, Exemption.OUTSIDE_CLIENT);
-        Group committed = latestState().group(server.group.name);
-        if (committed != null
-                && committed.primary().equals(server.name)
-                && server.group.isLossless()
-                && !server.semiSyncTampered) {
-            history(server.group.name).externallyAcked.add(transaction);
+        recordWrite(server, transaction, Exemption.OUTSIDE_CLIENT);
+    }
+
+    /** The masters look for an outside client only on the primary in their log, and only while semi-sync is intact. */
+    private void exemptUntilDetected(Write write, Exemption exemption) {
+        write.exemptions.add(exemption);
+        SimServer server = write.server;
+        if (exemption != Exemption.OUTSIDE_CLIENT || (isLosslessPrimary(server) && !server.semiSyncTampered)) {
+            write.undecided.add(exemption);
         }
+    }
+
+    private boolean isLosslessPrimary(SimServer server) {
+        Group committed = latestState().group(server.group.name);
+        return committed != null && committed.primary().equals(server.name) && server.group.isLossless();
     }
 
     /**
@@ -525,20 +506,17 @@ final class InvariantChecker {
         if (entry instanceof SwitchEntries.CandidateSelected) {
             boolean noticed = !oldGroup.primaryTerm().unmanagedAcks().isEmpty()
                     || (report != null && ExternalReplicaFaults.showsExternalSyncReplica(report.report()));
-            if (noticed && !history.externallyAcked.isEmpty()) {
+            List<Write> writes = history.ledger.undecided(Exemption.OUTSIDE_CLIENT);
+            if (noticed && !writes.isEmpty()) {
                 world.count("switch-after-unmanaged-acks");
-                history.ledger.guarantee(history.externallyAcked, Exemption.OUTSIDE_CLIENT);
             }
-            history.externallyAcked.clear();
+            writes.forEach(write -> write.decide(Exemption.OUTSIDE_CLIENT, noticed));
         } else if (entry instanceof PolicyEntries.UnmanagedAcksChanged changed
                 && changed.clients().isEmpty()
                 && report != null) {
-            SimServer primary = simGroup(oldGroup).server(oldGroup.primary());
-            List<Long> reported = history.externallyAcked.stream()
-                    .filter(transaction -> primary.includes(report.received(), transaction))
-                    .toList();
-            history.ledger.guarantee(reported, Exemption.OUTSIDE_CLIENT);
-            history.externallyAcked.removeAll(reported);
+            history.ledger.undecided(Exemption.OUTSIDE_CLIENT).stream()
+                    .filter(write -> write.server.includes(report.received(), write.transaction))
+                    .forEach(write -> write.decide(Exemption.OUTSIDE_CLIENT, true));
         }
     }
 
@@ -575,11 +553,9 @@ final class InvariantChecker {
     void checkNothingLost(SimGroup group) {
         GroupHistory history = history(group.name);
         SimServer writer = history.lastAckServer;
-        for (long transaction : new TreeSet<>(history.everAcked)) {
-            if (writer != null && !writer.contains(transaction)) {
-                throw violation(
-                        PAUSE_LOSES, writer.name + " lacks acknowledged write " + SimServer.format(transaction));
-            }
+        List<Write> missing = history.ledger.matching(write -> writer != null && !write.isOn(writer));
+        if (!missing.isEmpty()) {
+            throw violation(PAUSE_LOSES, lastWriter(group) + " lacks acknowledged write " + missing.get(0));
         }
     }
 
@@ -589,7 +565,7 @@ final class InvariantChecker {
         SimServer writer = history.lastAckServer;
         // A failover does not wait longer for a replica's seal. The margin covers clock drift.
         boolean awaited = history.choiceNanos < world.ruleSettings.replicaWaitMillis() * 990_000L;
-        if (awaited && writer != null && !writer.contains(transaction)) {
+        if (writer != null && !writer.contains(transaction) && !world.excuses(Exemption.LATE_REPLICA, !awaited)) {
             throw violation(
                     NOT_MOST_ADVANCED,
                     writer.name + " lacks " + SimServer.format(transaction) + ", which " + replica.name
@@ -600,17 +576,21 @@ final class InvariantChecker {
     /** Checks that a server that is about to be erased has no acknowledged write that every other server lacks. */
     void checkErasable(SimServer server) {
         GroupHistory history = history(server.group.name);
-        for (long transaction : new TreeSet<>(history.everAcked)) {
-            if (server.contains(transaction)
-                    && !history.ackedDuringDrift.contains(transaction)
-                    && !history.erased.contains(transaction)
-                    && server.group.servers.stream()
-                            .noneMatch(other -> other != server && other.contains(transaction))) {
-                throw violation(
-                        WRITE_ERASED,
-                        server.name + " is rebuilt, but has the only copy of " + SimServer.format(transaction));
+        List<Write> onlyCopies = history.ledger.matching(
+                write -> server.group.servers.stream().allMatch(other -> write.isOn(other) == (other == server)));
+        for (Write write : onlyCopies) {
+            // An agent remembers the cancelled commits of its own server, even if the failover has missed them.
+            boolean remembered = write.bypass == Exemption.CANCELLED && write.server == server;
+            if (!(write.bypass != null && !remembered && excuses(write.bypass, write))
+                    && !excuses(Exemption.SETTINGS_CHANGED, write)
+                    && !world.excuses(Exemption.UNDETECTED_RESTORE, history.erased.contains(write.transaction))) {
+                throw violation(WRITE_ERASED, server.name + " is rebuilt, but has the only copy of " + write);
             }
         }
+    }
+
+    private boolean excuses(Exemption exemption, Write write) {
+        return world.excuses(exemption, write.exemptions.contains(exemption));
     }
 
     /** Checks the concurrency limit for automatic failovers. A failover stops counting once its slot has timed out. */
@@ -678,24 +658,22 @@ final class InvariantChecker {
      * covers the writes committed during the drift.
      */
     void onSemiSyncRestored(SimServer server) {
-        GroupHistory history = history(server.group.name);
-        Group committed = latestState().group(server.group.name);
-        if (committed != null && committed.primary().equals(server.name) && server.group.isLossless()) {
+        boolean detected = isLosslessPrimary(server);
+        if (detected) {
             world.count("config-drift-reverted");
-            history.ledger.guarantee(
-                    history.tamperedWrites.getOrDefault(server.name, List.of()), Exemption.SETTINGS_CHANGED);
         }
-        history.tamperedWrites.remove(server.name);
-        history.writesWithoutAck.remove(server.name);
+        writesDuringDrift(server).forEach(write -> write.decide(Exemption.SETTINGS_CHANGED, detected));
     }
 
-    /**
-     * Discards the writes that the server committed while semi-sync was disabled. No durability guarantee covers them.
-     */
-    void discardTamperedWrites(SimServer server) {
-        GroupHistory history = history(server.group.name);
-        history.tamperedWrites.remove(server.name);
-        history.writesWithoutAck.remove(server.name);
+    /** Records that a fence, a restart or a promotion has ended a drift, which the masters can no longer detect. */
+    void onDriftHidden(SimServer server) {
+        writesDuringDrift(server).forEach(write -> write.decide(Exemption.SETTINGS_CHANGED, false));
+    }
+
+    private List<Write> writesDuringDrift(SimServer server) {
+        return history(server.group.name).ledger.undecided(Exemption.SETTINGS_CHANGED).stream()
+                .filter(write -> write.server == server)
+                .toList();
     }
 
     /**
@@ -704,16 +682,19 @@ final class InvariantChecker {
      */
     private void checkBoundedLoss(GroupHistory history, SimGroup group, SimServer server, long epoch) {
         long maxLagMillis = group.policy().maxLagMillis();
-        boolean accepted = history.lossAccepted && epoch >= history.lossEpoch;
-        List<AckedWrite> lost = history.recentWrites.stream()
-                .filter(a -> !server.contains(a.transaction()))
-                // Ignore writes that no server has any more: no candidate could have preserved them.
-                .filter(a -> server.group.servers.stream().anyMatch(other -> other.contains(a.transaction())))
+        List<Write> lost = history.ledger.missingFrom(server).stream()
+                .filter(write -> write.durability == Durability.BOUNDED && write.nanos >= history.policyNanos)
+                .filter(write -> !excuses(Exemption.NOT_ADOPTED, write)
+                        && !excuses(Exemption.SETTINGS_CHANGED, write)
+                        && !world.excuses(Exemption.ON_NO_SERVER, write.isOnNoServer()))
                 .toList();
-        if (!lost.isEmpty() && group.policy().durability() == Durability.BOUNDED && maxLagMillis > 0 && !accepted) {
+        if (!lost.isEmpty()
+                && group.policy().durability() == Durability.BOUNDED
+                && maxLagMillis > 0
+                && !world.excuses(Exemption.ACCEPTED_LOSS, history.acceptsLossAt(epoch))) {
             world.count("lost-within-bound");
-            long newest = lost.get(lost.size() - 1).nanos();
-            long oldest = lost.get(0).nanos();
+            long newest = lost.get(lost.size() - 1).nanos;
+            long oldest = lost.get(0).nanos;
             if (newest - oldest > (maxLagMillis + BOUND_SLACK_MILLIS) * 1_000_000L) {
                 throw violation(
                         BEYOND_BOUND,
@@ -721,21 +702,21 @@ final class InvariantChecker {
                                 + (newest - oldest) / 1_000_000 + " ms (the limit is " + maxLagMillis + ")");
             }
         }
-        history.recentWrites.removeAll(lost);
-        history.lossAccepted &= !accepted;
     }
 
     /**
      * Checks that a server that lost data in a restart is not made writable in preference to a more advanced replica.
      */
     private void checkRestartKeptHistory(GroupHistory history, SimServer server, long epoch) {
-        if (!server.truncated || (history.lossAccepted && epoch >= history.lossEpoch)) {
+        if (!server.truncated) {
             return;
         }
         for (String name : history.replicas) {
             SimServer replica = server.group.server(name);
             long extra = replica.firstMissingFrom(server);
-            if (extra != 0 && !replica.restarted) {
+            if (extra != 0
+                    && !world.excuses(Exemption.ACCEPTED_LOSS, history.acceptsLossAt(epoch))
+                    && !world.excuses(Exemption.RESTARTED_REDIS, replica.restarted)) {
                 throw violation(
                         "11 an empty restart erases no replica",
                         server.name + " was restarted and became writable at epoch " + epoch + " without "
@@ -763,17 +744,16 @@ final class InvariantChecker {
      * that has the erased transactions. Does not apply once the wait for unreachable replicas has timed out.
      */
     private void checkRestoredPromotion(GroupHistory history, SimServer server, long epoch) {
-        if (!server.restored
-                || server.group.isLossless()
-                || (history.lossAccepted && epoch >= history.lossEpoch)
-                || history.choiceNanos >= REPLICA_WAIT_NANOS) {
+        if (!server.restored || server.group.isLossless()) {
             return;
         }
         for (String name : history.replicas) {
             for (long transaction : history.erased) {
                 if (!server.contains(transaction)
                         && server.group.server(name).contains(transaction)
-                        && !history.unreported.contains(transaction)) {
+                        && !world.excuses(Exemption.ACCEPTED_LOSS, history.acceptsLossAt(epoch))
+                        && !world.excuses(Exemption.LATE_REPLICA, history.choiceNanos >= REPLICA_WAIT_NANOS)
+                        && !world.excuses(Exemption.UNDETECTED_RESTORE, history.unreported.contains(transaction))) {
                     throw violation(
                             RESTORED_PROMOTED,
                             server.name + " was restored and became writable at epoch " + epoch + " without "
@@ -785,23 +765,28 @@ final class InvariantChecker {
 
     /** Checks that a switch that claims no loss keeps the writes of the previous primary, in every engine and under every policy. */
     private void checkClaim(GroupHistory history, SimServer server, long epoch) {
-        DataLoss claim = history.claims.get(epoch);
-        if (claim != null && !claim.mayLoseWrites()) {
-            for (long transaction : history.termWrites) {
-                // write-loss.md excludes writes during a drift of the settings, and restores that no master can detect.
-                if (!server.contains(transaction)
-                        && !history.ackedDuringDrift.contains(transaction)
-                        && !history.unreported.contains(transaction)
-                        && !(history.erased.contains(transaction)
-                                && server.group.servers.stream().noneMatch(other -> other.contains(transaction)))) {
-                    throw violation(
-                            FALSE_CLAIM,
-                            server.name + " became writable at epoch " + epoch + " without acknowledged write "
-                                    + SimServer.format(transaction) + ", but the proof claims no loss");
-                }
+        for (Write write : history.ledger.matching(each -> each.inCurrentTerm)) {
+            write.inCurrentTerm = false;
+            if (write.isOn(server) || !history.claimsNoLoss(epoch)) {
+                continue;
             }
+            if (history.erased.contains(write.transaction) && write.isOnNoServer()) {
+                // No member is left whose position could reveal the restore.
+                write.exemptions.add(Exemption.UNDETECTED_RESTORE);
+            }
+            countUnadmittedLoss(write.exemptions.stream()
+                    .filter(Exemption::mayBeUndetected)
+                    .findFirst()
+                    .orElseThrow(() -> violation(
+                            FALSE_CLAIM,
+                            server.name + " became writable at epoch " + epoch + " without acknowledged write " + write
+                                    + ", but the proof claims no loss")));
         }
-        history.termWrites.clear();
+    }
+
+    private void countUnadmittedLoss(Exemption exemption) {
+        world.countExemption(exemption);
+        world.counts.put(exemption.unadmittedLossCount(), 1L);
     }
 
     /** Checks that a master accepts a clone's agent only after the original agent's heartbeat has timed out. */
@@ -852,32 +837,38 @@ final class InvariantChecker {
     /** Only MariaDB's recovery and a restore remove what a server had. */
     private static void exemptWritesOnNoServer(GroupHistory history, SimGroup group) {
         history.ledger.exempt(
-                t -> (group.kind == ReplicationProtocol.MARIADB || history.erased.contains(t))
-                        && group.servers.stream().noneMatch(other -> other.contains(t)),
+                write -> (group.kind == ReplicationProtocol.MARIADB || history.erased.contains(write.transaction))
+                        && write.isOnNoServer(),
                 Exemption.ON_NO_SERVER);
     }
 
     private void checkNoLoss(GroupHistory history, SimGroup group, SimServer server, long epoch) {
         WriteLedger ledger = history.ledger;
-        if (history.lossAccepted && epoch >= history.lossEpoch) {
-            ledger.exempt(t -> !server.contains(t), Exemption.ACCEPTED_LOSS);
+        if (history.acceptsLossAt(epoch)) {
+            ledger.exempt(write -> !write.isOn(server), Exemption.ACCEPTED_LOSS);
             history.lossAccepted = false;
             // The minimum position may have been lowered for an earlier candidate, even if this one has the write.
-            history.replicatedWrite = 0;
+            history.replicatedWrite = null;
         }
         if (history.comparedAll) {
             exemptWritesOnNoServer(history, group);
         }
         history.comparedAll = false;
-        ledger.exempt(t -> history.unreported.contains(t) && !server.contains(t), Exemption.UNDETECTED_RESTORE);
-        ledger.exempt(t -> history.reusedGtids && server.hasGtid(t) && !server.contains(t), Exemption.REUSED_GTID);
-        ledger.removeLost(server, exemption -> world.count("lost-" + exemption));
-        ledger.guaranteed().filter(t -> !server.contains(t)).findFirst().ifPresent(transaction -> {
-            throw violation(
-                    "3 no acknowledged write is lost",
-                    server.name + " became writable at epoch " + epoch + " without acknowledged write "
-                            + SimServer.format(transaction));
-        });
+        ledger.exempt(
+                write -> !write.isOn(server) && history.unreported.contains(write.transaction),
+                Exemption.UNDETECTED_RESTORE);
+        for (Write write : ledger.missingFrom(server)) {
+            if (history.reusedGtids && server.hasGtid(write.transaction)) {
+                write.exemptions.add(Exemption.REUSED_GTID);
+            }
+            if (write.isGuaranteed()) {
+                throw violation(
+                        "3 no acknowledged write is lost",
+                        server.name + " became writable at epoch " + epoch + " without acknowledged write " + write);
+            }
+            write.lost = true;
+            write.exemptions.forEach(world::countExemption);
+        }
     }
 
     /**
@@ -898,85 +889,94 @@ final class InvariantChecker {
 
     /** Records a write that was acknowledged to a client, and checks the single-writer and durability invariants. */
     void onAcknowledged(SimServer server, long transaction) {
-        world.ackedWrites++;
-        SimGroup group = server.group;
-        GroupHistory history = history(group.name);
-        history.everAcked.add(transaction);
-        if (server.semiSyncTampered) {
-            history.ackedDuringDrift.add(transaction);
-        }
-        long epoch = history.writerEpochs.getOrDefault(server.name, 0L);
-        SimServer promoted = history.lastPromoted;
-        Group committed = latestState().group(group.name);
+        Group committed = latestState().group(server.group.name);
         boolean noAcksRequired =
                 committed != null && committed.primary().equals(server.name) && committed.requiredAcks() == 0;
-        if (server.semiSyncTampered && !noAcksRequired) {
-            // A commit made while drift has disabled semi-sync has no durability guarantee until the Raft log records
-            // the drift.
+        // A commit made while drift has disabled semi-sync has no durability guarantee until the Raft log records the
+        // drift.
+        boolean drifted = server.semiSyncTampered && !noAcksRequired;
+        if (drifted) {
             world.count("acked-during-config-drift");
-            history.ledger.add(transaction, Exemption.SETTINGS_CHANGED);
-            history.tamperedWrites
-                    .computeIfAbsent(server.name, name -> new ArrayList<>())
-                    .add(transaction);
-            return;
         }
-        if (server == promoted) {
-            history.termWrites.add(transaction);
+        recordWrite(server, transaction, drifted ? Exemption.SETTINGS_CHANGED : null);
+    }
+
+    /** Every write that a client sees succeed enters the ledger here. See {@link Write#bypass}. */
+    private void recordWrite(SimServer server, long transaction, @Nullable Exemption bypass) {
+        world.ackedWrites++;
+        GroupHistory history = history(server.group.name);
+        Group committed = latestState().group(server.group.name);
+        long epoch = history.writerEpochs.getOrDefault(server.name, 0L);
+        Write write = history.ledger.add(transaction, server, world.eventQueue.now(), bypass);
+        write.inCurrentTerm = server == history.lastPromoted;
+        if (committed == null && server.requiredAcks == 0 && bypass == null) {
+            write.exemptions.add(Exemption.NOT_ADOPTED);
+        } else if (write.durability != Durability.LOSSLESS) {
+            write.exemptions.add(Exemption.NOT_LOSSLESS);
+        } else if (epoch < history.lossEpoch) {
+            write.exemptions.add(Exemption.ACCEPTED_LOSS);
         }
-        boolean lossless = group.isLossless();
-        // An ack that was in flight when the replica was sealed may still arrive. That is safe if the new primary has
-        // the write.
-        boolean onNewPrimary = history.losslessChoice && promoted != null && promoted.contains(transaction);
-        // Accepting data loss waives the proof that the old primary gets no acks. If its agent cannot fence it either,
-        // nothing prevents a second writer.
-        boolean accepted = server.unsupervised && epoch < history.lossEpoch;
-        if (epoch < history.lastWriteEpoch && !onNewPrimary && !accepted) {
-            SimServer writer = history.lastWriter;
-            throw violation(
-                    "1 single writer",
-                    server.name + " (epoch " + epoch + ") acknowledged " + SimServer.format(transaction) + " after "
-                            + (writer == null ? "?" : writer.name) + " had acknowledged a write at epoch "
-                            + history.lastWriteEpoch);
+        if (bypass != null) {
+            exemptUntilDetected(write, bypass);
+        } else if (server.semiSyncTampered) {
+            write.undecided.add(Exemption.SETTINGS_CHANGED);
         }
-        if (lossless
-                && history.losslessChoice
-                && promoted != null
-                && history.promotedEpoch > epoch
-                && !onNewPrimary
-                && epoch >= history.lossEpoch) {
-            throw violation(
-                    "3 no acknowledged write is lost",
-                    server.name + " acknowledged " + SimServer.format(transaction) + " which " + promoted.name
-                            + ", writable at epoch " + history.promotedEpoch + ", is missing");
-        }
+        checkWriteOfReplacedPrimary(history, write, epoch);
         if (epoch >= history.lastWriteEpoch) {
             history.lastWriteEpoch = epoch;
             history.lastWriter = server;
-            history.lastAckNanos = world.eventQueue.now();
-            history.lastAckServer = server;
+            // A group whose commits complete only without its members' acks has not recovered.
+            if (bypass == null) {
+                history.lastAckNanos = write.nanos;
+                history.lastAckServer = server;
+            }
         }
-        if (committed == null && server.requiredAcks == 0) {
-            history.ledger.add(transaction, Exemption.NOT_ADOPTED);
-            return;
-        }
-        if (lossless && (epoch >= history.lossEpoch)) {
-            history.ledger.add(transaction, null);
-            history.replicatedWrite = transaction;
+        if (write.isGuaranteed()) {
+            history.replicatedWrite = write;
             history.replicatedEpoch = epoch;
             if (committed != null) {
                 excuseUncountedAck(history, committed, server, committed.replicas());
                 checkReplicated(history, null, committed, () -> "its acknowledgement by " + server.name);
             }
-            if (server.semiSyncTampered) {
-                history.writesWithoutAck
-                        .computeIfAbsent(server.name, name -> new ArrayList<>())
-                        .add(transaction);
+        }
+    }
+
+    /** Checks a write of a server whose successor is already writable, or has even acknowledged a write. */
+    private void checkWriteOfReplacedPrimary(GroupHistory history, Write write, long epoch) {
+        SimServer server = write.server;
+        SimServer promoted = history.lastPromoted;
+        // A lossless switch stops the old primary by withholding acks, and does not wait for its fence.
+        boolean stoppedByAcks = history.losslessChoice && history.promotedEpoch > epoch;
+        // An ack that was in flight when the replica was sealed may still arrive. That is safe if the new primary has
+        // the write.
+        if (history.losslessChoice && promoted != null && write.isOn(promoted)) {
+            return;
+        }
+        if (write.bypass != null && world.excuses(write.bypass, stoppedByAcks)) {
+            if (history.claimsNoLoss(history.promotedEpoch)) {
+                countUnadmittedLoss(write.bypass);
             }
             return;
         }
-        history.ledger.add(transaction, lossless ? Exemption.ACCEPTED_LOSS : Exemption.NOT_LOSSLESS);
-        if (group.policy().durability() == Durability.BOUNDED) {
-            history.recentWrites.add(new AckedWrite(transaction, world.eventQueue.now()));
+        // Accepting data loss waives the proof that the old primary gets no acks. If its agent cannot fence it either,
+        // nothing prevents a second writer.
+        if (epoch < history.lastWriteEpoch
+                && !world.excuses(Exemption.ACCEPTED_LOSS, server.unsupervised && epoch < history.lossEpoch)) {
+            SimServer writer = history.lastWriter;
+            throw violation(
+                    "1 single writer",
+                    server.name + " (epoch " + epoch + ") acknowledged " + write + " after "
+                            + (writer == null ? "?" : writer.name) + " had acknowledged a write at epoch "
+                            + history.lastWriteEpoch);
+        }
+        if (stoppedByAcks
+                && promoted != null
+                && write.durability == Durability.LOSSLESS
+                && !world.excuses(Exemption.ACCEPTED_LOSS, epoch < history.lossEpoch)) {
+            throw violation(
+                    "3 no acknowledged write is lost",
+                    server.name + " acknowledged " + write + " which " + promoted.name + ", writable at epoch "
+                            + history.promotedEpoch + ", is missing");
         }
     }
 
@@ -1013,9 +1013,8 @@ final class InvariantChecker {
     String serverWithAllWrites(SimGroup group) {
         GroupHistory history = history(group.name);
         // A restore may erase the only copy of a write that was acknowledged before the group became lossless.
-        if (history.erased.stream()
-                .filter(history.everAcked::contains)
-                .anyMatch(erased -> group.servers.stream().noneMatch(server -> server.contains(erased)))) {
+        List<Write> erased = history.ledger.matching(write -> history.erased.contains(write.transaction));
+        if (world.excuses(Exemption.ON_NO_SERVER, erased.stream().anyMatch(Write::isOnNoServer))) {
             return null;
         }
         for (SimServer server : group.servers) {
@@ -1024,7 +1023,7 @@ final class InvariantChecker {
                     && server.isResponsive()
                     && !server.rebuilding
                     && !server.brokenApplier
-                    && history.ledger.guaranteed().allMatch(server::contains)
+                    && history.ledger.missingFrom(server).stream().noneMatch(Write::isGuaranteed)
                     && coversMinPosition(group, server)
                     && !primaryHasErrantWrites(group, server)
                     // A replica with a broken applier may have additional writes, and the masters cannot rule out that
@@ -1091,7 +1090,7 @@ final class InvariantChecker {
             return;
         }
         long extra = replica.firstClientWriteMissingFrom(source);
-        if (extra != 0 && source.hasGtid(extra) && history.lossEpoch > 0) {
+        if (extra != 0 && world.excuses(Exemption.REUSED_GTID, source.hasGtid(extra) && history.lossEpoch > 0)) {
             history.reusedGtids = true;
         } else if (extra != 0 && source.isUp() && !(group.phase() instanceof Phase.Sealing)) {
             throw violation(
@@ -1130,8 +1129,11 @@ final class InvariantChecker {
             boolean replicating = group.members().containsKey(server.name)
                     && group.member(server.name).status() == MembershipStatus.IN_SYNC;
             // design-notes.md: after a reuse of its GTIDs, a member needs a rebuild, whatever its data is.
-            boolean needsRebuild = world.config.unattended() && group.reusedBeyond(server.name) != null;
-            if (!replicating && !needsRebuild && server.firstMissingFrom(simGroup.server(group.primary())) == 0) {
+            boolean reusedGtids = world.config.unattended() && group.reusedBeyond(server.name) != null;
+            if (!replicating
+                    && !world.excuses(
+                            Exemption.MANUAL_REBUILD,
+                            reusedGtids || server.firstMissingFrom(simGroup.server(group.primary())) != 0)) {
                 return server.name + " does not replicate, although it has no errant transactions";
             }
             if (replicating

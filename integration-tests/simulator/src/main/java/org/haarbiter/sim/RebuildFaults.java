@@ -84,12 +84,11 @@ final class RebuildFaults {
     static @Nullable String pendingRebuild(World world, SimGroup simGroup) {
         Group group = Objects.requireNonNull(world.committed(simGroup));
         // An operator's rebuild from a replica with errant transactions never ends, and no other starts meanwhile.
-        if (group.members().values().stream()
-                .anyMatch(member -> member.donor() != null && member.autoRebuild() == null)) {
-            return null;
-        }
+        boolean operatorRebuilds = group.members().values().stream()
+                .anyMatch(member -> member.donor() != null && member.autoRebuild() == null);
         return group.members().values().stream()
-                .filter(member -> isLeftToLeader(world, group, member))
+                .filter(member -> isLeftToLeader(world, group, member)
+                        && !world.excuses(Exemption.MANUAL_REBUILD, operatorRebuilds))
                 .map(member -> member.name() + " has not been rebuilt: " + member.autoRebuild())
                 .findFirst()
                 .orElse(null);

@@ -1442,7 +1442,7 @@ final class SimServer extends SimProcess {
     private void clearTampering() {
         if (semiSyncTampered) {
             semiSyncTampered = false;
-            group.world.invariants.discardTamperedWrites(this);
+            group.world.invariants.onDriftHidden(this);
         }
     }
 

@@ -389,11 +389,8 @@ public final class Simulation {
         world.runFor(GRACE_PERIOD);
         SimGroup group = world.groups.get(random.nextInt(world.groups.size()));
         Group committed = Objects.requireNonNull(world.committed(group));
-        if (committed.replicas().size() < 2) {
-            // The other members wait for a rebuild that design-notes.md leaves to an operator. Any other cause has
-            // failed
-            // above.
-            world.count("unattended-without-redundancy");
+        // The recovery has shown that every other member needs an operator's rebuild.
+        if (world.excuses(Exemption.MANUAL_REBUILD, committed.replicas().size() < 2)) {
             return;
         }
         if (committed.isLosslessByAcks()
@@ -420,9 +417,8 @@ public final class Simulation {
         String primary = committed.primary();
         world.partition(primary::equals);
         int first = random.nextInt(world.masters.size());
-        // design-notes.md: an election counts towards a bounded group's lag limit.
         long maxLagMillis = committed.policy().maxLagMillis();
-        boolean allowsElection = maxLagMillis == 0 || maxLagMillis >= LAG_LIMIT_WITH_ELECTION_MILLIS;
+        boolean allowsElection = !world.excuses(Exemption.ELECTION_EXCEEDS_LAG_LIMIT, maxLagMillis > 0 && maxLagMillis < LAG_LIMIT_WITH_ELECTION_MILLIS);
         for (int i = 0; allowsElection && i < world.masters.size() / 2; i++) {
             world.partition(world.masters.get((first + i) % world.masters.size()).name::equals);
         }

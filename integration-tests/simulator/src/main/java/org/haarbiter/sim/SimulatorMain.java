@@ -1,16 +1,17 @@
 package org.haarbiter.sim;
 
-import java.util.function.LongPredicate;
-import java.util.function.LongFunction;
-import java.util.concurrent.TimeUnit;
+import java.io.PrintStream;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.TreeSet;
+import java.util.Map;
 import java.util.Set;
-import java.io.PrintStream;
 import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.LongFunction;
+import java.util.function.LongPredicate;
 
 /**
  * Runs seeds from the command line: {@code --seeds N [--from S] [--step N]}, or {@code --seed S [--verbose]}. With
@@ -55,8 +56,8 @@ public final class SimulatorMain {
                     case "--groups" -> groups = (int) Math.min(value, MAX_GROUPS + 1);
                     case "--from" -> from = value;
                     case "--step" -> step = value;
- case "--minutes" -> minutes = value;
- case "--offset" -> offset = value;
+                    case "--minutes" -> minutes = value;
+                    case "--offset" -> offset = value;
                     case "--seed" -> {
                         from = value;
                         seeds = 1;
@@ -92,7 +93,7 @@ public final class SimulatorMain {
     private static void usage(String option) {
         System.err.println("'" + option
                 + "' is not a valid option (--seeds N, --from N, --step N, --seed N, --groups N, --verbose,"
- + " --minutes N, --offset N)");
+                + " --minutes N, --offset N)");
         System.exit(2);
     }
 
@@ -132,7 +133,8 @@ public final class SimulatorMain {
     }
 
     /** Starts the runs 0, 1 and so on, for as long as {@code mayStart} accepts their index. */
-    private static boolean runAll(LongFunction<Run> runs, LongPredicate mayStart, PrintStream out) throws InterruptedException {
+    private static boolean runAll(LongFunction<Run> runs, LongPredicate mayStart, PrintStream out)
+            throws InterruptedException {
         long startNanos = System.nanoTime();
         AtomicLong completed = new AtomicLong();
         AtomicLong next = new AtomicLong();
@@ -142,7 +144,9 @@ public final class SimulatorMain {
         for (int i = 0; i < threads.length; i++) {
             threads[i] = new Thread(
                     () -> {
-                        for (long index = next.getAndIncrement(); mayStart.test(index); index = next.getAndIncrement()) {
+                        for (long index = next.getAndIncrement();
+                                mayStart.test(index);
+                                index = next.getAndIncrement()) {
                             Run run = runs.apply(index);
                             Simulation.Result result = Simulation.run(run.seed(), run.groups(), false);
                             synchronized (counts) {
@@ -151,7 +155,8 @@ public final class SimulatorMain {
                                     if (failures.incrementAndGet() <= MAX_DETAILED_FAILURES) {
                                         report(result, run.groups(), out);
                                     } else {
-                                        out.println("---- seed " + run.seed() + groupsOption(run.groups()) + " failed: " + result.invariant());
+                                        out.println("---- seed " + run.seed() + groupsOption(run.groups()) + " failed: "
+                                                + result.invariant());
                                     }
                                 }
                                 if (completed.incrementAndGet() % PROGRESS_INTERVAL == 0) {
@@ -173,10 +178,27 @@ public final class SimulatorMain {
         long seeds = completed.get();
         double seconds = (System.nanoTime() - startNanos) / 1e9;
         synchronized (counts) {
-            counts.forEach((name, count) -> out.printf("%-40s %12d%n", name, count));
+            printCounts(counts, out);
         }
         out.printf("%d seeds in %.1f s (%.0f seeds/s), %d failed%n", seeds, seconds, seeds / seconds, failures.get());
         return failures.get() == 0;
+    }
+
+    private static void printCounts(Map<String, Long> counts, PrintStream out) {
+        Map<String, Long> events = new TreeMap<>(counts);
+        for (Exemption exemption : Exemption.values()) {
+            events.remove(exemption.usedCount());
+            events.remove(exemption.unadmittedLossCount());
+        }
+        events.forEach((name, count) -> out.printf("%-40s %12d%n", name, count));
+        out.printf("%n%-40s %12s  %s%n", "exemption", "runs", "runs that lost a write but claimed no loss");
+        for (Exemption exemption : Exemption.values()) {
+            out.printf(
+                    "%-40s %12d  %d%n",
+                    exemption,
+                    counts.getOrDefault(exemption.usedCount(), 0L),
+                    counts.getOrDefault(exemption.unadmittedLossCount(), 0L));
+        }
     }
 
     private static void report(Simulation.Result result, int groups, PrintStream out) {
@@ -187,8 +209,8 @@ public final class SimulatorMain {
         }
         out.println("---- seed " + result.seed() + " failed: " + result.message());
         result.recentEvents().forEach(out::println);
-        out.println("reproduce with: scripts/bench.sh simulate --seed " + result.seed()
-                + groupsOption(groups) + " --verbose");
+        out.println("reproduce with: scripts/bench.sh simulate --seed " + result.seed() + groupsOption(groups)
+                + " --verbose");
     }
 
     private static String groupsOption(int groups) {

@@ -224,6 +224,18 @@ final class World {
         counts.merge(event, 1L, Long::sum);
     }
 
+    /** Returns {@code applies}, and counts the exemption if so. Call it only where a check would otherwise fail. */
+    boolean excuses(Exemption exemption, boolean applies) {
+        if (applies) {
+            countExemption(exemption);
+        }
+        return applies;
+    }
+
+    void countExemption(Exemption exemption) {
+        counts.put(exemption.usedCount(), 1L);
+    }
+
     void sendHeartbeat(SimAgentProcess agent, List<SimMaster> receivers, Heartbeat heartbeat) {
         for (SimMaster master : receivers) {
             int incarnation = master.incarnation();

@@ -10,8 +10,9 @@ import org.junit.jupiter.api.Test;
 class ExemptionTest {
     @Test
     void everyExemptionOfTheCheckerIsDocumented() throws IOException {
-        String page = Files.readString(Path.of("../../docs/explanation/write-loss.md"))
-                .replaceAll("\\s+", " ");
-        assertThat(Exemption.values()).allMatch(exemption -> page.contains(exemption.quote));
+        for (Exemption exemption : Exemption.values()) {
+            String page = Files.readString(Path.of("../../docs", exemption.page));
+            assertThat(page.replaceAll("\\s+", " ")).as(exemption.name()).contains(exemption.quote);
+        }
     }
 }
