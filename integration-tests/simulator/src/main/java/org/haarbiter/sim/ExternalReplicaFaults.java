@@ -28,14 +28,12 @@ final class ExternalReplicaFaults {
     private final World world;
     private final FaultInjector faults;
     private final SeededRandom random;
-    private final SeededRandom cancellations;
     private int connections;
 
     ExternalReplicaFaults(World world, FaultInjector faults, SeededRandom random) {
         this.world = world;
         this.faults = faults;
         this.random = random;
-        this.cancellations = random.split("cancellations");
     }
 
     /** True if the report lists an unmanaged semi-sync replica. */
@@ -47,17 +45,6 @@ final class ExternalReplicaFaults {
     void start() {
         world.identifiesReplicas = true;
         schedule(1_500, 5_000, this::connect);
-        scheduleCancellation();
-    }
-
-    /** A MariaDB client's query timeout is the other way to complete a commit without the ack of a member. */
-    private void scheduleCancellation() {
-        world.eventQueue.schedule(cancellations.millis(300, 2_500), () -> {
-            if (!world.healed) {
-                world.groups.forEach(group -> group.servers.forEach(SimServer::cancelCommits));
-                scheduleCancellation();
-            }
-        });
     }
 
     private void connect() {

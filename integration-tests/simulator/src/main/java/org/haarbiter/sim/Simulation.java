@@ -52,11 +52,13 @@ public final class Simulation {
         /** {@link PowerLossFaults}. */
         POWER_LOSS(SeedRange.COMBINED.firstSeed, 1),
         /** {@link PlannedStopFaults}. */
-        PLANNED_STOPS(10, 40);
+        PLANNED_STOPS(10, 40),
+        /** {@link QueryTimeoutFaults}. */
+        QUERY_TIMEOUTS(12, 20);
 
         /** The faults that need no operator, neither to inject them nor to recover. */
         private static final Set<ExtraFaults> UNATTENDED =
-                EnumSet.of(PROBES, EARLY_DETECTION, ISOLATION, REPLICA_EXITS, BUSY_SERVERS, POWER_LOSS);
+                EnumSet.of(PROBES, EARLY_DETECTION, ISOLATION, REPLICA_EXITS, BUSY_SERVERS, POWER_LOSS, QUERY_TIMEOUTS);
 
         final int firstSeed;
         final int step;
@@ -308,6 +310,9 @@ public final class Simulation {
         }
         if (extras.contains(ExtraFaults.POWER_LOSS)) {
             new PowerLossFaults(world, faults, random.split("power loss")).start();
+        }
+        if (extras.contains(ExtraFaults.QUERY_TIMEOUTS) && world.config.kind() == ReplicationProtocol.MARIADB) {
+            new QueryTimeoutFaults(world, faults, random.split("query timeouts")).start();
         }
         if (world.rebuildsAutomatically()) {
             new RebuildFaults(world, faults, random.split("rebuild-faults")).start();

@@ -677,7 +677,7 @@ final class MutantCatalog {
                     "&& holders >= group.requiredAcks()",
                     "&& holders >= 0"),
             mutant(
-                    ExtraFaults.EXTERNAL_REPLICAS,
+                    ExtraFaults.QUERY_TIMEOUTS,
                     "a cancelled commit does not enter the minimum position",
                     LOST_WRITE,
                     master("rules/CancelledCommitsRule"),
