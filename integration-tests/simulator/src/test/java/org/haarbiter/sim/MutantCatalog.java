@@ -71,6 +71,11 @@ final class MutantCatalog {
                 InvariantChecker.FALSE_CLAIM);
     }
 
+    /** A mutant that must change the output of a scenario file. See {@link Mutant#edits}. */
+    private static Mutant scenarioMutant(String description, String file, String... edits) {
+        return new Mutant(description, file, List.of(edits), 0, 0);
+    }
+
     static final List<Mutant> DEFAULTS = List.of(
             mutant(
                     ExtraFaults.REPLICA_EXITS,
@@ -741,6 +746,13 @@ final class MutantCatalog {
                     "report.fencedEpoch() != group.epoch() || (report.source() != null && report.sealedEpoch() != group.epoch())",
                     12_000),
             mutant(
+                    Script.AGENT_FREEZES,
+                    "the watchdog has its long timeout on a primary",
+                    SPLIT_BRAIN,
+                    agent("FencingPolicy"),
+                    "return leased || (writable && goal.role() != TargetRole.OBSERVE);",
+                    "return !leased && writable && goal.role() != TargetRole.OBSERVE;"),
+            mutant(
                     Script.DRAIN_HANGS,
                     "a draining primary is not fenced when its lease expires",
                     agent("FencingPolicy"),
@@ -771,174 +783,133 @@ final class MutantCatalog {
                     "&& lastReport.report() != null) {",
                     12_000));
 
-    /**
-     * Mutants that only one seed in thousands catches, or none so far. Only {@link MutantRunner#main} searches for
-     * them.
-     */
+    /** Mutants that only one seed in thousands catches, or none. A scenario file catches each instead. */
     static final List<Mutant> RARE = List.of(
-            mutant(
+            scenarioMutant(
                     "an adoption ignores a member's waiting commits",
                     master("rules/AdoptionCheck"),
                     "kept.covers(lastReport.logged())",
-                    "kept.covers(lastReport.received())",
-                    100_000),
-            mutant(
+                    "kept.covers(lastReport.received())"),
+            scenarioMutant(
                     "the promotion policy is not named after a restart of all members",
                     master("rules/SelectionByAcks"),
                     "proved.isEmpty() ? promotableOfAll(snapshot) : proved",
-                    "proved",
-                    100_000),
-            mutant(
+                    "proved"),
+            scenarioMutant(
                     "a rebuilt member needs only those of its own writes that the minimum position has",
                     master("observed/ReceivedReport"),
                     "group.parsedMinPosition().union(source.received);",
-                    "group.parsedMinPosition();",
-                    100_000),
-            mutant(
+                    "group.parsedMinPosition();"),
+            scenarioMutant(
                     "the goal repeats the required acks of a reported drift",
                     master("rules/GoalPlanner"),
                     "int requiredAcks = requiredAcks(group, lastReport, reports, history, settings);",
                     "int requiredAcks = lastReport.hasAcksDrift(group) ? lastReport.report().requiredAcks()"
-                            + " : requiredAcks(group, lastReport, reports, history, settings);",
-                    50_000),
-            mutant(
-                    SeedRange.UNATTENDED,
+                            + " : requiredAcks(group, lastReport, reports, history, settings);"),
+            scenarioMutant(
                     "unknown required acks count as a drift",
-                    "liveness",
                     master("observed/ReceivedReport"),
                     "report.ackStatus().requiresFewerThan(group.requiredAcks());",
                     "report.ackStatus().requiresFewerThan(group.requiredAcks()) || report.requiredAcks() < 0;"),
-            mutant(
+            scenarioMutant(
                     "a restarted server is repointed by a goal for the previous process",
                     agent("Reconciler"),
                     " || !heartbeats.isGoalForCurrentProcess()) {",
-                    ") {",
-                    30_000),
-            mutant(
+                    ") {"),
+            scenarioMutant(
                     "a restarted Redis replica that was far behind is preferred to one that kept running",
                     master("rules/FullRestartRecovery"),
                     "if (survivor != null) {",
-                    "if (survivor != null && eligible.isEmpty()) {",
-                    30_000),
-            mutant(
+                    "if (survivor != null && eligible.isEmpty()) {"),
+            scenarioMutant(
                     "an idle replica that may have dropped transactions reports a complete history",
                     agent("DataCompleteness"),
                     "complete &= capabilities.historySurvivesRestart() || !idleReplica;",
-                    "complete &= capabilities.historySurvivesRestart() || sourceChecked;",
-                    30_000),
-            mutant(
+                    "complete &= capabilities.historySurvivesRestart() || sourceChecked;"),
+            scenarioMutant(
                     "with accepted data loss, the leader does not wait for a slow primary to be fenced",
                     master("observed/LeaseEvidence"),
                     "return semiSyncUntilNanos == Long.MIN_VALUE",
-                    "return snapshot != null",
-                    12_000),
-            new Mutant(
+                    "return snapshot != null"),
+            scenarioMutant(
                     "a primary that requires no acks gets the fencing grace period",
                     agent("FencingPolicy"),
-                    List.of(
-                            "goal.requiredAcks() > 0 && capabilities.protocol().maxRequiredAcks() > 0;",
+                    "goal.requiredAcks() > 0 && capabilities.protocol().maxRequiredAcks() > 0;",
                             "goal.leaseMillis() > 0;",
                             "return fenceGraceNanos > 0 && (!writable || requiredAcks > 0);",
                             "return fenceGraceNanos > 0 && (!writable || requiredAcks >= 0);"),
-                    1,
-                    12_000),
-            mutant(
+            scenarioMutant(
                     "the leader relies on acks that it has already told the primary not to require",
                     master("rules/SemiSyncRules"),
                     "snapshot.observations().leases().acksLoweredNanos() + 1,",
-                    "0,",
-                    30_000),
-            mutant(
+                    "0,"),
+            scenarioMutant(
                     "a partially rebuilt member is promoted",
                     master("observed/GroupSnapshot"),
                     "!report.receiving() && lastReport.data().isValid()",
-                    "!report.receiving()",
-                    30_000),
-            new Mutant(
+                    "!report.receiving()"),
+            scenarioMutant(
                     "the log records more required acks than the primary enforces",
                     master("rules/SemiSyncRules"),
-                    List.of(
-                            "primary.report().requiredAcks() <= group.requiredAcks()",
+                    "primary.report().requiredAcks() <= group.requiredAcks()",
                             "primary.report().requiredAcks() < 0",
                             "Math.min(primary.report().requiredAcks(), group.desiredAcks())",
                             "group.desiredAcks()"),
-                    1,
-                    12_000),
-            mutant(
+            scenarioMutant(
                     "peer leases are enabled before the peer list is logged",
                     master("rules/GoalPlanner"),
                     "return new PeerList(peers, complete && !group.peers().isEmpty());",
-                    "return new PeerList(peers, complete);",
-                    12_000),
-            mutant(
+                    "return new PeerList(peers, complete);"),
+            scenarioMutant(
                     "a lease peer is logged before the primary's agent knows it",
                     master("rules/PeerLeaseRule"),
                     "&& !confirmed.contains(peer));",
-                    "&& desiredPeers.isEmpty());",
-                    12_000),
-            new Mutant(
+                    "&& desiredPeers.isEmpty());"),
+            scenarioMutant(
                     "a peer grants a lease to any requester",
                     agent("PeerLeaseGrantor"),
-                    List.of(
-                            "long knownEpoch = Math.max(persistedEpoch, goal == null ? 0 : goal.epoch());",
+                    "long knownEpoch = Math.max(persistedEpoch, goal == null ? 0 : goal.epoch());",
                             "long knownEpoch = Math.min(1, persistedEpoch);",
                             "boolean primary = goal != null\n",
                             "boolean primary = goal != null && knownEpoch < 0\n"),
-                    1,
-                    12_000),
-            mutant(
+            scenarioMutant(
                     "a restarted agent ignores the peer leases that it may have granted",
                     agent("PeerLeaseGrantor"),
                     "if (knownEpoch > 0) {",
-                    "if (knownEpoch < 0) {",
-                    12_000),
-            mutant(
+                    "if (knownEpoch < 0) {"),
+            scenarioMutant(
                     "one peer's grant is enough for a peer lease",
                     agent("PeerLeaseRequester"),
                     "round.grantors().containsAll(goal.peers().names())",
-                    "!round.grantors().isEmpty()",
-                    12_000),
-            mutant(
+                    "!round.grantors().isEmpty()"),
+            scenarioMutant(
                     "a replica beyond the lag limit of a bounded group is promoted",
                     master("observed/LossBound"),
                     "if (policy.maxLagMillis() > 0\n",
-                    "if (policy.maxLagMillis() < 0\n",
-                    12_000),
-            mutant(
+                    "if (policy.maxLagMillis() < 0\n"),
+            scenarioMutant(
                     "the agent restores the required acks before the drift is logged",
                     agent("AckTracker"),
                     "return !heartbeats.hasResponse(shortfallSequence);",
-                    "return shortfallSequence < 0;",
-                    12_000),
-            mutant(
+                    "return shortfallSequence < 0;"),
+            scenarioMutant(
                     "the leader does not detect that the required acks have drifted",
                     master("observed/ReceivedReport"),
                     "requiresFewerThan(group.requiredAcks());",
-                    "requiresFewerThan(0);",
-                    12_000),
-            mutant(
+                    "requiresFewerThan(0);"),
+            scenarioMutant(
                     "a peer lease counts from the receipt of the response",
                     agent("AgentCore"),
                     "roundStartNanos + AgentTimeouts.nanos(currentGoal.leaseMillis())",
-                    "clock.nanos() + AgentTimeouts.nanos(currentGoal.leaseMillis())",
-                    12_000),
-            mutant(
-                    Script.AGENT_FREEZES,
-                    "the watchdog has its long timeout on a primary",
-                    SPLIT_BRAIN,
-                    agent("FencingPolicy"),
-                    "return leased || (writable && goal.role() != TargetRole.OBSERVE);",
-                    "return !leased && writable && goal.role() != TargetRole.OBSERVE;"),
-            mutant(
+                    "clock.nanos() + AgentTimeouts.nanos(currentGoal.leaseMillis())"),
+            scenarioMutant(
                     "an inherited lease counts from the new agent's start",
                     agent("FencingPolicy"),
                     "this.confirmDeadlineNanos = leaseEndNanos == Long.MIN_VALUE",
-                    "this.confirmDeadlineNanos = leaseEndNanos != 0",
-                    12_000),
-            mutant(
+                    "this.confirmDeadlineNanos = leaseEndNanos != 0"),
+            scenarioMutant(
                     "an agent shuts down without a fence during a promotion",
                     agent("FencingPolicy"),
                     "if (runningStep instanceof Step.Promote || (state.mayWrite(server) && (leaseExpiring || justPromoted))) {",
-                    "if (state.mayWrite(server) && leaseExpiring) {",
-                    12_000));
+                    "if (state.mayWrite(server) && leaseExpiring) {"));
 }

@@ -9,6 +9,14 @@ import org.junit.jupiter.api.Test;
 class MutantCatalogTest {
 
     @Test
+    void everyMutantHasARecordedTest() throws IOException {
+        assertThat(MutantRunner.recordedTests().keySet())
+                .containsExactlyInAnyOrderElementsOf(MutantRunner.all().stream()
+                        .map(MutantRunner.Mutant::description)
+                        .toList());
+    }
+
+    @Test
     void everyMutantAppliesToCurrentSource() throws IOException {
         for (MutantRunner.Mutant mutant : MutantRunner.all()) {
             assertThat(MutantRunner.mutatedSource(mutant))

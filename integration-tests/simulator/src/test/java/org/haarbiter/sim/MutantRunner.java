@@ -5,10 +5,14 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.io.UncheckedIOException;
+import java.lang.reflect.InvocationTargetException;
+import java.lang.reflect.Method;
 import java.net.URI;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -16,6 +20,8 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import java.util.stream.LongStream;
+import java.util.stream.Stream;
 import javax.tools.ForwardingJavaFileManager;
 import javax.tools.JavaCompiler;
 import javax.tools.JavaFileManager;
@@ -25,9 +31,9 @@ import javax.tools.ToolProvider;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Shows that the simulator detects bugs. Each mutant is a small edit of the real sources, compiled in memory, and must
- * violate an invariant or liveness within its seed budget. A search can take minutes, so the recorded seed is tried
- * first. {@link #main} updates the recorded seeds.
+ * Shows that the tests detect bugs. Each mutant is a small edit of the real sources, compiled in memory. It must
+ * violate an invariant or liveness within its seed budget, or, if it has no seeds, change the output of a scenario
+ * file. A search can take minutes, so the recorded seed or scenario is tried first. {@link #main} updates the records.
  */
 public final class MutantRunner {
     private static final Pattern TOKEN = Pattern.compile("\\w+|\\S");
@@ -48,7 +54,7 @@ public final class MutantRunner {
      * @param edits pairs of a text that must occur exactly once and its replacement
      * @param firstSeed the first seed to try
      * @param step the distance between seeds
-     * @param seeds the maximum number of seeds to try
+     * @param seeds the maximum number of seeds to try; 0 to try the scenario files of the mutated module instead
      * @param invariant the invariant that must be violated; null accepts any
      */
     record Mutant(
@@ -63,25 +69,36 @@ public final class MutantRunner {
             this(description, file, edits, firstSeed, 1, seeds, null);
         }
 
-        /** The same mutant, run with its recorded seed only. */
-        Mutant withoutSearch() {
-            return new Mutant(description, file, edits, firstSeed, step, 0, invariant);
+        /** The tests that may catch this mutant: seeds, or the names of scenario files. */
+        List<String> tests() throws IOException {
+            if (seeds > 0) {
+                return LongStream.range(0, seeds)
+                        .mapToObj(i -> Long.toString(firstSeed + i * step))
+                        .toList();
+            }
+            try (Stream<Path> files = Files.list(scenarios())) {
+                return files.map(path -> String.valueOf(path.getFileName()))
+                        .sorted()
+                        .toList();
+            }
+        }
+
+        Path module() {
+            return ROOT.resolve(Path.of(file).getName(0));
+        }
+
+        Path scenarios() {
+            return module().resolve("src/test/resources/scenarios");
         }
     }
 
-    /** The outcome for one mutant. The invariant and the message are null if no seed caught it. */
-    record Result(
-            Mutant mutant,
-            long seed,
-            @Nullable String invariant,
-            @Nullable String message,
-            long millis) {
-
+    /** The outcome for one mutant. The test is a seed or a scenario's file name; null if none caught the mutant. */
+    record Result(Mutant mutant, @Nullable String test, String failure, long millis) {
         @Override
         public String toString() {
-            return invariant == null
-                    ? "NOT FOUND by its recorded seed or " + mutant.seeds() + " others: " + mutant.description()
-                    : String.format("seed %5d, %6d ms: %s (%s)", seed, millis, mutant.description(), message);
+            return test == null
+                    ? "NOT CAUGHT: " + mutant.description()
+                    : String.format("%10s, %6d ms: %s (%s)", test, millis, mutant.description(), failure);
         }
     }
 
@@ -90,11 +107,6 @@ public final class MutantRunner {
     /** The checkout. Maven runs tests in this module's directory; {@link #main} may also run in the checkout itself. */
     private static Path root() {
         return Files.isDirectory(Path.of("ha-master")) ? Path.of("") : Path.of("..", "..");
-    }
-
-    /** The mutants that the simulator catches within minutes. */
-    static List<Mutant> defaults() {
-        return MutantCatalog.DEFAULTS;
     }
 
     static List<Mutant> all() {
@@ -123,8 +135,8 @@ public final class MutantRunner {
         return SIM + name + ".java";
     }
 
-    /** Runs the mutants on all cores, in list order. */
-    static List<Result> search(List<Mutant> mutants) throws IOException, InterruptedException {
+    /** Runs the mutants on all cores, in list order. Without a search, each gets only its recorded test. */
+    static List<Result> run(List<Mutant> mutants, boolean searches) throws IOException, InterruptedException {
         for (Mutant mutant : mutants) {
             // Report a mutant that no longer applies immediately, not after minutes.
             mutatedSource(mutant);
@@ -137,7 +149,7 @@ public final class MutantRunner {
             threads[i] = new Thread(() -> {
                 for (int index = next.getAndIncrement(); index < mutants.size(); index = next.getAndIncrement()) {
                     try {
-                        Result result = search(mutants.get(index));
+                        Result result = run(mutants.get(index), searches);
                         System.out.println(result);
                         synchronized (results) {
                             results.put(index, result);
@@ -164,51 +176,99 @@ public final class MutantRunner {
         }
     }
 
-    private static Result search(Mutant mutant) throws IOException, ReflectiveOperationException {
+    private static Result run(Mutant mutant, boolean searches) throws IOException, ReflectiveOperationException {
         long start = System.nanoTime();
-        String source = mutatedSource(mutant);
-        Class<?> simulation =
-                new MutantClassLoader(compile(mutant.file(), source)).loadClass("org.haarbiter.sim.Simulation");
-        java.lang.reflect.Method run = simulation.getMethod("run", long.class);
-        Long recordedSeed = recordedSeeds().get(mutant.description());
-        for (long index = recordedSeed == null ? 0 : -1; index < mutant.seeds(); index++) {
-            long seed = recordedSeed != null && index < 0 ? recordedSeed : mutant.firstSeed() + index * mutant.step();
-            Object result = run.invoke(null, seed);
-            Object invariant = result.getClass().getMethod("invariant").invoke(result);
-            if (invariant != null
-                    && (mutant.invariant() == null || invariant.equals(mutant.invariant()))
-                    // A seed that fails without the mutant too would catch every mutant.
-                    && Simulation.run(seed).invariant() == null) {
-                Object message = result.getClass().getMethod("message").invoke(result);
-                return new Result(mutant, seed, invariant.toString(), String.valueOf(message), millisSince(start));
+        ClassLoader mutated = new MutantClassLoader(mutant.module(), compile(mutant.file(), mutatedSource(mutant)));
+        List<String> tests = new ArrayList<>(searches ? mutant.tests() : List.of());
+        String recorded = recordedTests().get(mutant.description());
+        if (recorded != null) {
+            tests.add(0, recorded);
+        }
+        for (String test : tests) {
+            String failure = mutant.seeds() > 0
+                    ? runSeed(mutant, mutated, Long.parseLong(test))
+                    : runScenario(mutant, mutated, mutant.scenarios().resolve(test));
+            if (failure != null) {
+                return new Result(mutant, test, failure, millisSince(start));
             }
         }
-        return new Result(mutant, -1, null, null, millisSince(start));
+        return new Result(mutant, null, "", millisSince(start));
     }
 
-    /** The recorded seeds, by mutant description. */
-    private static TreeMap<String, Long> recordedSeeds() throws IOException {
-        TreeMap<String, Long> seeds = new TreeMap<>();
+    /** The violation with which the seed catches the mutant; null if it does not. */
+    private static @Nullable String runSeed(Mutant mutant, ClassLoader mutated, long seed)
+            throws ReflectiveOperationException {
+        Object result = mutated.loadClass(Simulation.class.getName())
+                .getMethod("run", long.class)
+                .invoke(null, seed);
+        Object invariant = result.getClass().getMethod("invariant").invoke(result);
+        boolean caught = invariant != null
+                && (mutant.invariant() == null || invariant.equals(mutant.invariant()))
+                // A seed that fails without the mutant too would catch every mutant.
+                && Simulation.run(seed).invariant() == null;
+        return caught ? String.valueOf(result.getClass().getMethod("message").invoke(result)) : null;
+    }
+
+    /** The first line of the scenario's output that the mutant changes; null if there is none. */
+    private static @Nullable String runScenario(Mutant mutant, ClassLoader mutated, Path file)
+            throws IOException, ReflectiveOperationException {
+        String[] recorded = Files.readString(file).split("\n", -1);
+        String[] actual = scenarioOutput(mutant, mutated, file);
+        int line = Arrays.mismatch(recorded, actual);
+        if (line < 0) {
+            return null;
+        }
+        ClassLoader original = new MutantClassLoader(mutant.module(), new TreeMap<>());
+        if (!Arrays.equals(recorded, scenarioOutput(mutant, original, file))) {
+            throw new IllegalStateException(file + " fails without the mutant too");
+        }
+        return "line " + (line + 1) + ": " + actual[Math.min(line, actual.length - 1)].strip();
+    }
+
+    private static String[] scenarioOutput(Mutant mutant, ClassLoader loader, Path file)
+            throws IOException, ReflectiveOperationException {
+        Method run = loader.loadClass(
+                        mutant.file().startsWith(MASTER)
+                                ? "org.haarbiter.master.scenario.MasterScenario"
+                                : "org.haarbiter.agent.scenario.AgentScenario")
+                .getDeclaredMethod("run", String.class, String.class);
+        run.setAccessible(true);
+        try {
+            return String.valueOf(run.invoke(null, file.toString(), Files.readString(file)))
+                    .split("\n", -1);
+        } catch (InvocationTargetException e) {
+            // A mutant can make an input invalid, such as the commit of an entry that is no longer proposed.
+            if (e.getCause() instanceof IllegalArgumentException invalid) {
+                return new String[] {String.valueOf(invalid.getMessage())};
+            }
+            throw e;
+        }
+    }
+
+    /** The recorded seeds and scenarios, by mutant description. */
+    static TreeMap<String, String> recordedTests() throws IOException {
+        TreeMap<String, String> tests = new TreeMap<>();
         for (String line : Files.readAllLines(SEEDS_FILE)) {
             String[] parts = line.split(" ", 2);
-            seeds.put(parts[1], Long.valueOf(parts[0]));
+            tests.put(parts[1], parts[0]);
         }
-        return seeds;
+        return tests;
     }
 
-    /** Records the seeds that caught these mutants, and keeps the seeds of the other mutants in the catalog. */
-    static void recordSeeds(List<Result> results) throws IOException {
-        TreeMap<String, Long> seeds = recordedSeeds();
-        seeds.keySet().retainAll(all().stream().map(Mutant::description).toList());
+    /** Records the tests that caught these mutants, and keeps those of the other mutants in the catalog. */
+    private static void recordTests(List<Result> results) throws IOException {
+        TreeMap<String, String> tests = recordedTests();
+        tests.keySet().retainAll(all().stream().map(Mutant::description).toList());
         for (Result result : results) {
-            if (result.invariant() == null) {
-                seeds.remove(result.mutant().description());
+            String test = result.test();
+            if (test == null) {
+                tests.remove(result.mutant().description());
             } else {
-                seeds.put(result.mutant().description(), result.seed());
+                tests.put(result.mutant().description(), test);
             }
         }
         List<String> lines = new ArrayList<>();
-        seeds.forEach((description, seed) -> lines.add(seed + " " + description));
+        tests.forEach((description, test) -> lines.add(test + " " + description));
         Files.write(SEEDS_FILE, lines);
     }
 
@@ -302,9 +362,13 @@ public final class MutantRunner {
     private static final class MutantClassLoader extends ClassLoader {
         private final TreeMap<String, byte[]> mutatedClasses;
 
-        MutantClassLoader(TreeMap<String, byte[]> mutatedClasses) {
+        /** The mutated module's tests, which include its scenario runner. No module publishes them as a jar. */
+        private final Path testClasses;
+
+        MutantClassLoader(Path module, TreeMap<String, byte[]> mutatedClasses) {
             super(MutantRunner.class.getClassLoader());
             this.mutatedClasses = mutatedClasses;
+            this.testClasses = module.resolve("target/test-classes");
         }
 
         @Override
@@ -323,11 +387,11 @@ public final class MutantRunner {
         }
 
         private byte[] readOriginal(String name) throws ClassNotFoundException {
-            try (InputStream in = getParent().getResourceAsStream(name.replace('.', '/') + ".class")) {
-                if (in == null) {
-                    throw new ClassNotFoundException(name);
-                }
-                return in.readAllBytes();
+            String file = name.replace('.', '/') + ".class";
+            try (InputStream in = getParent().getResourceAsStream(file)) {
+                return in == null ? Files.readAllBytes(testClasses.resolve(file)) : in.readAllBytes();
+            } catch (NoSuchFileException e) {
+                throw new ClassNotFoundException(name, e);
             } catch (IOException e) {
                 throw new UncheckedIOException(e);
             }
@@ -335,27 +399,21 @@ public final class MutantRunner {
     }
 
     /**
-     * Searches for a seed that catches each mutant, and records it. Arguments select the mutants whose description
-     * contains one of them. {@code --recorded} instead runs each mutant that has a recorded seed with that seed only,
-     * and exits with 1 if one survives.
+     * Searches for a test that catches each mutant, records it, and exits with 1 if a mutant survives. Arguments select
+     * the mutants whose description contains one of them. With {@code --recorded}, only the recorded tests run.
      */
     public static void main(String[] arguments) throws IOException, InterruptedException {
-        if (List.of(arguments).equals(List.of("--recorded"))) {
-            TreeMap<String, Long> recorded = recordedSeeds();
-            List<Result> results = search(all().stream()
-                    .filter(mutant -> recorded.containsKey(mutant.description()))
-                    .map(Mutant::withoutSearch)
-                    .toList());
-            long caught = results.stream().filter(f -> f.invariant() != null).count();
-            System.out.println(caught + " of " + results.size() + " mutants with a recorded seed were caught");
-            System.exit(caught == results.size() ? 0 : 1);
+        List<String> parts = new ArrayList<>(List.of(arguments));
+        boolean searches = !parts.remove("--recorded");
+        List<Mutant> mutants = all().stream()
+                .filter(mutant -> parts.isEmpty() || parts.stream().anyMatch(mutant.description()::contains))
+                .toList();
+        List<Result> results = run(mutants, searches);
+        if (searches) {
+            recordTests(results);
         }
-        List<Mutant> mutants = arguments.length == 0
-                ? all()
-                : all().stream()
-                        .filter(b -> java.util.Arrays.stream(arguments)
-                                .anyMatch(a -> b.description().contains(a)))
-                        .toList();
-        recordSeeds(search(mutants));
+        long caught = results.stream().filter(result -> result.test() != null).count();
+        System.out.println(caught + " of " + results.size() + " mutants were caught");
+        System.exit(caught == results.size() ? 0 : 1);
     }
 }

@@ -6,17 +6,14 @@ import java.io.IOException;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** The simulator catches all but the rarest mutants. This takes minutes, so it runs with the system tests. */
+/** The simulator or a scenario catches every mutant. This takes minutes, so it runs with the system tests. */
 @Tag("components")
 class MutantsIT {
 
     @Test
-    void everyMutantIsCaughtWithinItsSeedBudget() throws IOException, InterruptedException {
-        assertThat(MutantRunner.search(MutantRunner.defaults()))
-                .allSatisfy(result -> assertThat(result.invariant())
-                        .as(
-                                "the invariant that '%s' violated within %s seeds",
-                                result.mutant().description(), result.mutant().seeds())
-                        .isNotNull());
+    void everyMutantIsCaught() throws IOException, InterruptedException {
+        assertThat(MutantRunner.run(MutantRunner.all(), true))
+                .hasSameSizeAs(MutantRunner.all())
+                .allMatch(result -> result.test() != null, "caught by a seed or a scenario");
     }
 }
