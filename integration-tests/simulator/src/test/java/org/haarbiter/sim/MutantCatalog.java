@@ -786,6 +786,11 @@ final class MutantCatalog {
     /** Mutants that only one seed in thousands catches, or none. A scenario file catches each instead. */
     static final List<Mutant> RARE = List.of(
             scenarioMutant(
+                    "the Redis replica with the lowest offset is promoted after two quick failovers",
+                    master("rules/PositionComparison"),
+                    "Position::transactions).max()",
+                    "Position::transactions).min()"),
+            scenarioMutant(
                     "an adoption ignores a member's waiting commits",
                     master("rules/AdoptionCheck"),
                     "kept.covers(lastReport.logged())",

@@ -1,5 +1,6 @@
 package org.haarbiter.master.core.rules;
 
+import java.util.ArrayList;
 import java.util.List;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.master.core.observed.GroupSnapshot;
@@ -23,7 +24,40 @@ final class PositionComparison {
                 .filter(lastReport ->
                         lastReport.data().isComplete() || coversAll(snapshot, lastReport.received(), sealed))
                 .toList();
-        return newest.isEmpty() ? covering(snapshot, complete, complete) : newest;
+        if (!newest.isEmpty()) {
+            return newest;
+        }
+        List<ReceivedReport> newestComplete = covering(snapshot, complete, complete);
+        return newestComplete.isEmpty() ? withHighestOffset(snapshot, complete) : newestComplete;
+    }
+
+    /**
+     * Orders Redis replicas that have followed different numbers of promotions. Redis remembers only one earlier
+     * history, and only up to its own reconnect, so none of their positions may cover the others. But an in-sync
+     * replica that kept running has a prefix of the primary's data, and offsets continue across promotions.
+     *
+     * @return empty if a replica's offset may count from another start, as after a restart of the primary
+     */
+    private static List<ReceivedReport> withHighestOffset(GroupSnapshot snapshot, List<ReceivedReport> complete) {
+        List<Position> linked = new ArrayList<>(List.of(snapshot.adopted().parsedMinPosition()));
+        List<Position> positions =
+                complete.stream().map(ReceivedReport::received).toList();
+        Position newest = snapshot.positions().newest();
+        if (newest != null && sharesAnyHistory(newest, linked)) {
+            linked.add(newest);
+        }
+        if (!positions.stream().allMatch(position -> sharesAnyHistory(position, linked))) {
+            return List.of();
+        }
+        long highest =
+                positions.stream().mapToLong(Position::transactions).max().orElse(0);
+        return complete.stream()
+                .filter(replica -> replica.received().transactions() == highest)
+                .toList();
+    }
+
+    private static boolean sharesAnyHistory(Position position, List<Position> others) {
+        return others.stream().anyMatch(other -> shareHistory(other, position));
     }
 
     static List<ReceivedReport> covering(
