@@ -362,6 +362,7 @@ class StateCodecTest {
                         "id-b",
                         0,
                         "",
+                        List.of("a1:9"),
                         new java.util.TreeSet<>(java.util.Set.of("c")),
                         new InitialAcks(new TreeMap<>(Map.of("c", AckRole.ASYNC)), "south"),
                         new Proof(Proof.Basis.SEALED_QUORUM, DataLoss.NONE, "proof"),

@@ -142,6 +142,7 @@ class ZoneBuilderTest {
                 "",
                 0,
                 "",
+                List.of(),
                 new TreeSet<>(List.of("b", "c")),
                 InitialAcks.UNCHANGED,
                 new Proof(Proof.Basis.SEALED_QUORUM, DataLoss.NONE, "proof"),

@@ -119,6 +119,7 @@ class HookRunnerTest {
                     "",
                     0,
                     "",
+                    List.of(),
                     new TreeSet<>(),
                     InitialAcks.UNCHANGED,
                     new Proof(Proof.Basis.SEALED_QUORUM, DataLoss.NONE, "proof"),

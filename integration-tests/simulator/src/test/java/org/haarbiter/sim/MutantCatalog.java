@@ -366,7 +366,7 @@ final class MutantCatalog {
                     "a Redis primary that was restored from an older append-only file is trusted to have kept everything",
                     InvariantChecker.RESTORED_PROMOTED,
                     master("rules/FullRestartRecovery"),
-                    "if (PositionComparison.wasRolledBack(oldPrimary, sealed)) {",
+                    "if (PositionComparison.wasRolledBack(group, oldPrimary, sealed)) {",
                     "if (false) {"),
             mutant(
                     ExtraFaults.RESTORED_MEMBERS,
@@ -785,6 +785,21 @@ final class MutantCatalog {
 
     /** Mutants that only one seed in thousands catches, or none. A scenario file catches each instead. */
     static final List<Mutant> RARE = List.of(
+            scenarioMutant(
+                    "every Redis history that the primary does not know counts as an earlier one",
+                    master("rules/PositionComparison"),
+                    "&& group.predatesSelection(position)",
+                    ""),
+            scenarioMutant(
+                    "a Redis primary that was restored to a time before its selection overwrites its replicas",
+                    master("rules/PositionComparison"),
+                    "hasDataOfSelection(group, member) &&",
+                    ""),
+            scenarioMutant(
+                    "a Redis primary that restarts twice counts as restored",
+                    master("state/SwitchEntries"),
+ ".withEarlierHistories(earlierHistories)",
+ ""),
             scenarioMutant(
                     "the Redis replica with the lowest offset is promoted after two quick failovers",
                     master("rules/PositionComparison"),

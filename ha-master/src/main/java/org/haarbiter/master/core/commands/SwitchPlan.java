@@ -184,6 +184,7 @@ public record SwitchPlan(
                         "",
                         0,
                         "",
+                        List.of(),
                         replicas,
                         InitialAcks.UNCHANGED,
                         new Proof(Proof.Basis.OPERATOR, DataLoss.UNKNOWN, ACTOR),

@@ -225,7 +225,7 @@ public final class AdoptionCheck {
                 primary.protocol(),
                 policy,
                 1,
-                new Group.PrimaryTerm(primary.member(), primary.instance(), 0, "", new TreeSet<>(), "", 0),
+                new Group.PrimaryTerm(primary.member(), primary.instance(), 0, "", List.of(), new TreeSet<>(), "", 0),
                 new Phase.Steady(),
                 members,
                 new Group.Maintenance(null, new TreeMap<>(), OperatorOverrides.NONE),

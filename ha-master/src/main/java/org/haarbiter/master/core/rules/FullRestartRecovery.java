@@ -35,7 +35,7 @@ final class FullRestartRecovery {
         }
         boolean allSealed = sealed.size() == group.replicas().size();
         long lostMillis = oldPrimary.report().data().lostMillis();
-        if (PositionComparison.wasRolledBack(oldPrimary, sealed)) {
+        if (PositionComparison.wasRolledBack(group, oldPrimary, sealed)) {
             return afterRollback(snapshot, sealing, oldPrimary, sealed);
         }
         if (lostMillis >= 0

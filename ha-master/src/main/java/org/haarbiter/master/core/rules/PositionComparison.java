@@ -98,7 +98,7 @@ final class PositionComparison {
     static List<ReceivedReport> withLeastLoss(GroupSnapshot snapshot, List<ReceivedReport> eligible) {
         // A restored member's estimate of its loss is unreliable.
         List<ReceivedReport> upToDate = eligible.stream()
-                .filter(lastReport -> !wasRolledBack(lastReport, eligible))
+                .filter(lastReport -> !wasRolledBack(snapshot.adopted(), lastReport, eligible))
                 .toList();
         List<ReceivedReport> intact = eligible.stream()
                 .filter(lastReport -> !lastReport.data().lostAppliedTransactions())
@@ -122,18 +122,18 @@ final class PositionComparison {
     }
 
     /** True if the restarted primary has less than its append-only file should have kept, so that its own estimate of the loss is wrong. */
-    static boolean wasRolledBack(ReceivedReport oldPrimary, List<ReceivedReport> sealed) {
+    static boolean wasRolledBack(Group group, ReceivedReport oldPrimary, List<ReceivedReport> sealed) {
         return (oldPrimary.data().lostAppliedTransactions()
                         && (oldPrimary.hasPriorPosition()
                                 || oldPrimary.report().data().lostMillis() >= 0))
-                || isBehindAnother(oldPrimary, sealed);
+                || isBehindAnother(group, oldPrimary, sealed);
     }
 
     /**
      * True if another member is ahead of this restarted one. Members with unrelated histories count only if none is
-     * related, because it is then unknown which side is outdated.
+     * related, because it is then unknown which side is outdated, unless the log shows that.
      */
-    static boolean isBehindAnother(ReceivedReport member, List<ReceivedReport> all) {
+    private static boolean isBehindAnother(Group group, ReceivedReport member, List<ReceivedReport> all) {
         if (!member.hasPriorPosition()) {
             return false;
         }
@@ -145,7 +145,18 @@ final class PositionComparison {
         List<Position> related = others.stream()
                 .filter(position -> PositionComparison.shareHistory(member.comparablePosition(), position))
                 .toList();
-        return (related.isEmpty() ? others : related).stream().anyMatch(member::isBehind);
+        if (!related.isEmpty()) {
+            return related.stream().anyMatch(member::isBehind);
+        }
+        return others.stream()
+                .filter(position -> !(hasDataOfSelection(group, member) && group.predatesSelection(position)))
+                .anyMatch(member::isBehind);
+    }
+
+    /** True if the member is the primary, and was not restored to a time before its selection. */
+    private static boolean hasDataOfSelection(Group group, ReceivedReport member) {
+        return member.report().member().equals(group.primary())
+                && (member.data().startVerified() || group.includesSelection(member.comparablePosition()));
     }
 
     static long lostMillis(ReceivedReport lastReport) {

@@ -3,6 +3,7 @@ package org.haarbiter.master.core.rules;
 import java.util.List;
 import java.util.SortedSet;
 import java.util.TreeSet;
+import java.util.stream.Stream;
 import org.haarbiter.common.model.Proof;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.master.core.observed.GroupSnapshot;
@@ -57,6 +58,7 @@ final class SelectionEntry {
                         candidate.report().serverId(),
                         0,
                         targetPosition.toString(),
+                        earlierHistories(snapshot, candidate, targetPosition, compatible),
                         compatible,
                         SyncSetPlanner.atSelection(snapshot, candidate.report().member(), compatible, sealed),
                         explained,
@@ -64,6 +66,23 @@ final class SelectionEntry {
                         snapshot.evidence(),
                         snapshot.timestampMillis()),
                 candidate.report().member() + " is selected: " + explained.explanation());
+    }
+
+    /** See {@link Group.PrimaryTerm#earlierHistories}. */
+    private static List<String> earlierHistories(
+            GroupSnapshot snapshot, ReceivedReport candidate, Position target, SortedSet<String> compatible) {
+        if (!snapshot.adopted().protocol().resyncsAutomatically()) {
+            return List.of();
+        }
+        // The candidate's position before its restart stands in for the replicas that have not reported.
+        Stream<ReceivedReport> replicas = snapshot.reports().values().stream()
+                .filter(replica -> compatible.contains(replica.report().member()));
+        return Stream.concat(Stream.of(candidate), replicas)
+                .map(ReceivedReport::comparablePosition)
+                .filter(position -> !position.isEmpty() && !PositionComparison.shareHistory(target, position))
+                .map(Position::toString)
+                .distinct()
+                .toList();
     }
 
     /** Corrects which members are compatible with a candidate. One that was catching up may have more than it has reported. */

@@ -3,6 +3,7 @@ package org.haarbiter.master.core.rules;
 import static org.haarbiter.common.model.ShardStatus.ELECTION_TIMEOUT_MILLIS;
 import static org.haarbiter.master.core.rules.RedisClusterSnapshot.claimedEpoch;
 
+import java.util.List;
 import java.util.TreeSet;
 import org.haarbiter.common.model.DataLoss;
 import org.haarbiter.common.model.MemberReport;
@@ -112,6 +113,7 @@ public final class ShardRules {
                         report.serverId(),
                         claimedEpoch(elected),
                         report.received(),
+                        List.of(),
                         replicas,
                         InitialAcks.UNCHANGED,
                         ProofBuilder.of(snapshot, Proof.Basis.ELECTED, loss, message),

@@ -66,6 +66,9 @@ public record Group(
      *     it was selected. Otherwise a write that only the last candidate had would be lost if it died before
      *     replicating it. It is raised for writes that fewer than {@code requiredAcks} replicas may have. See also
      *     {@link UnfinishedSwitch#waitingPosition}
+     * @param earlierHistories Redis positions, at most one per member, of histories that the primary continued when it
+     *     was selected, although its own position no longer named them. A replica that is still on one of them has
+     *     received nothing since. Empty for other engines
      * @param peers the members whose agents must all renew the lease when the primary runs without masters. Every peer
      *     list that its agent may be using includes them, so a denial by any one of them ends the lease. Empty until that agent has confirmed
      *     a list; without a list there is no peer lease
@@ -79,10 +82,12 @@ public record Group(
             String primaryInstance,
             int requiredAcks,
             String minPosition,
+            List<String> earlierHistories,
             SortedSet<String> peers,
             String unmanagedAcks,
             long configEpoch) {
         public PrimaryTerm {
+            earlierHistories = List.copyOf(earlierHistories);
             peers = Collections.unmodifiableSortedSet(new TreeSet<>(peers));
         }
     }
@@ -168,6 +173,19 @@ public record Group(
     /** {@link #minPosition}, parsed. */
     public Position parsedMinPosition() {
         return protocol.parse(primaryTerm.minPosition());
+    }
+
+    /** True if this Redis position shows that its server has all that the primary had when it was selected. */
+    public boolean includesSelection(Position position) {
+        return !minPosition().isEmpty() && position.covers(parsedMinPosition());
+    }
+
+    /** True if this Redis position is known to contain no write since the primary's selection. */
+    public boolean predatesSelection(Position position) {
+        return parsedMinPosition().covers(position)
+                || primaryTerm.earlierHistories().stream()
+                        .map(protocol::parse)
+                        .anyMatch(earlier -> earlier.countAheadOf(position) < earlier.transactions());
     }
 
     public SortedSet<String> peers() {
@@ -512,6 +530,10 @@ public record Group(
             builder.minPosition = newMinPosition;
             builder.phase = newPhase;
         });
+    }
+
+    Group withEarlierHistories(List<String> positions) {
+        return with(builder -> builder.earlierHistories = positions);
     }
 
     Group withConfigEpoch(long configEpoch) {

@@ -1,5 +1,6 @@
 package org.haarbiter.master.core.state;
 
+import java.util.List;
 import java.util.SortedMap;
 import java.util.SortedSet;
 import org.jspecify.annotations.Nullable;
@@ -13,6 +14,7 @@ final class GroupBuilder {
     String primaryInstance;
     int requiredAcks;
     String minPosition;
+    List<String> earlierHistories;
     Phase phase;
     SortedMap<String, Member> members;
     SortedSet<String> peers;
@@ -46,6 +48,7 @@ final class GroupBuilder {
         this.primaryInstance = original.primaryTerm().primaryInstance();
         this.requiredAcks = original.primaryTerm().requiredAcks();
         this.minPosition = original.primaryTerm().minPosition();
+        this.earlierHistories = original.primaryTerm().earlierHistories();
         this.phase = original.phase();
         this.members = original.members();
         this.peers = original.primaryTerm().peers();
@@ -75,7 +78,14 @@ final class GroupBuilder {
                 policy,
                 epoch,
                 new Group.PrimaryTerm(
-                        primary, primaryInstance, requiredAcks, minPosition, peers, unmanagedAcks, configEpoch),
+                        primary,
+                        primaryInstance,
+                        requiredAcks,
+                        minPosition,
+                        earlierHistories,
+                        peers,
+                        unmanagedAcks,
+                        configEpoch),
                 phase,
                 members,
                 new Group.Maintenance(pause, downtimes, overrides),

@@ -134,6 +134,7 @@ public final class MemberEntries {
                             initial.instance(),
                             initial.requiredAcks(),
                             initial.minPosition(),
+                            List.of(),
                             new TreeSet<>(),
                             "",
                             initial.configEpoch()),
