@@ -786,6 +786,16 @@ final class MutantCatalog {
     /** Mutants that only one seed in thousands catches, or none. A scenario file catches each instead. */
     static final List<Mutant> RARE = List.of(
             scenarioMutant(
+                    "a primary with unsafe settings is trusted to have kept its cancelled commits",
+                    master("rules/LosslessProof"),
+                    "&& !mayHaveLostCommits(group, member)",
+                    ""),
+            scenarioMutant(
+                    "a failover waits for ever for a commit that waited behind a cancelled one",
+                    master("rules/LosslessProof"),
+                    "required = survivingMinPosition(group, all);",
+                    "required = group.parsedMinPosition();"),
+            scenarioMutant(
                     "every Redis history that the primary does not know counts as an earlier one",
                     master("rules/PositionComparison"),
                     "&& group.predatesSelection(position)",
