@@ -202,9 +202,6 @@ final class SimServer extends SimProcess {
      */
     boolean restarted;
 
-    /** For Redis: the restarts since the server last took part in a full resync, on either side. */
-    int restartsWithoutSync;
-
     /** The time span of writes that restarts have lost on this server, as known to its agent; -1 if unknown. */
     private long lostMillis = -1;
 
@@ -484,7 +481,6 @@ final class SimServer extends SimProcess {
      * replication ID is lost.
      */
     private void recoverRedis() {
-        restartsWithoutSync++;
         master = false;
         source = null;
         int persistence = restoredFile || group.world.config.unattended() ? 2 : random.nextInt(3);
@@ -847,8 +843,6 @@ final class SimServer extends SimProcess {
             return;
         }
         group.world.count("full-resync");
-        restartsWithoutSync = 0;
-        from.source().restartsWithoutSync = 0;
         group.world.invariants.onReplicating(this, from.source());
         loadSnapshot(transactions, sourceHistory);
         synced = true;

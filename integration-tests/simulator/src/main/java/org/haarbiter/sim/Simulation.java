@@ -352,11 +352,8 @@ public final class Simulation {
                 nextCheck += SECOND / 2;
             }
             String reason = world.invariants.unhealthyReason(group, healedNanos);
-            if (reason != null && world.config.unattended() && hasRestartedRedisPrimary(world, group)) {
-                world.count("unattended-redis-blocked");
-                return;
-            }
             if (reason != null) {
+                logReports(world, group);
                 throw new InvariantChecker.Violation(
                         "liveness",
                         "group " + group.name + " is unhealthy: " + reason + "; " + world.explain(group.name));
@@ -381,12 +378,20 @@ public final class Simulation {
         }
     }
 
-    /** design-notes.md: a Redis primary "that restarts twice before a replica has resynced" is taken for a restored one. */
-    private static boolean hasRestartedRedisPrimary(World world, SimGroup group) {
+    /** Adds what the leader knows of each member's data to the events that a failure prints. */
+    private static void logReports(World world, SimGroup group) {
+        SimMaster leader = world.leader();
         Group committed = world.committed(group);
-        return committed != null
-                && group.server(committed.primary()).restartsWithoutSync >= 2
-                && world.isBlockedBy(group, Rule.SELECT_FAILOVER_CANDIDATE);
+        if (leader == null || committed == null) {
+            return;
+        }
+        world.eventQueue.log("the primary is " + committed.primary() + ", its replicas are "
+                + committed.replicas().stream().map(Member::name).toList() + ", and the minimum position is "
+                + committed.minPosition());
+        leader.arbiter()
+                .reportsOf(group.name)
+                .forEach((member, last) -> world.eventQueue.log(member + " has " + last.received() + ", " + last.data()
+                        + ", " + last.report().data()));
     }
 
     /** Cuts off a healthy group's primary and a minority of the masters, or a site, and never heals that. Writes must resume. */
@@ -423,7 +428,9 @@ public final class Simulation {
         world.partition(primary::equals);
         int first = random.nextInt(world.masters.size());
         long maxLagMillis = committed.policy().maxLagMillis();
-        boolean allowsElection = !world.excuses(Exemption.ELECTION_EXCEEDS_LAG_LIMIT, maxLagMillis > 0 && maxLagMillis < LAG_LIMIT_WITH_ELECTION_MILLIS);
+        boolean allowsElection = !world.excuses(
+                Exemption.ELECTION_EXCEEDS_LAG_LIMIT,
+                maxLagMillis > 0 && maxLagMillis < LAG_LIMIT_WITH_ELECTION_MILLIS);
         for (int i = 0; allowsElection && i < world.masters.size() / 2; i++) {
             world.partition(world.masters.get((first + i) % world.masters.size()).name::equals);
         }
