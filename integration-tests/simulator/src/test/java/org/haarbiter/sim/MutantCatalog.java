@@ -786,6 +786,16 @@ final class MutantCatalog {
     /** Mutants that only one seed in thousands catches, or none. A scenario file catches each instead. */
     static final List<Mutant> RARE = List.of(
             scenarioMutant(
+                    "a high-water mark from after a Redis primary's selection is discarded",
+                    master("observed/HighWaterMarks"),
+                    "&& group.predatesSelection(mark.received())",
+                    ""),
+            scenarioMutant(
+                    "a high-water mark from before a Redis primary's selection shows a restore",
+                    master("observed/HighWaterMarks"),
+                    " || isObsolete(tracked.mark, group, received)",
+                    ""),
+            scenarioMutant(
                     "a primary with unsafe settings is trusted to have kept its cancelled commits",
                     master("rules/LosslessProof"),
                     "&& !mayHaveLostCommits(group, member)",
@@ -808,8 +818,8 @@ final class MutantCatalog {
             scenarioMutant(
                     "a Redis primary that restarts twice counts as restored",
                     master("state/SwitchEntries"),
- ".withEarlierHistories(earlierHistories)",
- ""),
+                    ".withEarlierHistories(earlierHistories)",
+                    ""),
             scenarioMutant(
                     "the Redis replica with the lowest offset is promoted after two quick failovers",
                     master("rules/PositionComparison"),
@@ -865,9 +875,9 @@ final class MutantCatalog {
                     "a primary that requires no acks gets the fencing grace period",
                     agent("FencingPolicy"),
                     "goal.requiredAcks() > 0 && capabilities.protocol().maxRequiredAcks() > 0;",
-                            "goal.leaseMillis() > 0;",
-                            "return fenceGraceNanos > 0 && (!writable || requiredAcks > 0);",
-                            "return fenceGraceNanos > 0 && (!writable || requiredAcks >= 0);"),
+                    "goal.leaseMillis() > 0;",
+                    "return fenceGraceNanos > 0 && (!writable || requiredAcks > 0);",
+                    "return fenceGraceNanos > 0 && (!writable || requiredAcks >= 0);"),
             scenarioMutant(
                     "the leader relies on acks that it has already told the primary not to require",
                     master("rules/SemiSyncRules"),
@@ -882,9 +892,9 @@ final class MutantCatalog {
                     "the log records more required acks than the primary enforces",
                     master("rules/SemiSyncRules"),
                     "primary.report().requiredAcks() <= group.requiredAcks()",
-                            "primary.report().requiredAcks() < 0",
-                            "Math.min(primary.report().requiredAcks(), group.desiredAcks())",
-                            "group.desiredAcks()"),
+                    "primary.report().requiredAcks() < 0",
+                    "Math.min(primary.report().requiredAcks(), group.desiredAcks())",
+                    "group.desiredAcks()"),
             scenarioMutant(
                     "peer leases are enabled before the peer list is logged",
                     master("rules/GoalPlanner"),
@@ -899,9 +909,9 @@ final class MutantCatalog {
                     "a peer grants a lease to any requester",
                     agent("PeerLeaseGrantor"),
                     "long knownEpoch = Math.max(persistedEpoch, goal == null ? 0 : goal.epoch());",
-                            "long knownEpoch = Math.min(1, persistedEpoch);",
-                            "boolean primary = goal != null\n",
-                            "boolean primary = goal != null && knownEpoch < 0\n"),
+                    "long knownEpoch = Math.min(1, persistedEpoch);",
+                    "boolean primary = goal != null\n",
+                    "boolean primary = goal != null && knownEpoch < 0\n"),
             scenarioMutant(
                     "a restarted agent ignores the peer leases that it may have granted",
                     agent("PeerLeaseGrantor"),

@@ -78,7 +78,7 @@ public final class HighWaterMarks {
         }
         boolean exited = report.state() == ServerState.DEAD;
         TrackedMember tracked = members.get(member);
-        if (tracked == null) {
+        if (tracked == null || isObsolete(tracked.mark, group, received)) {
             // The report of an exited server has the last position that its agent saw, if any.
             if (report.state() != ServerState.RUNNING
                     && !(exited && !received.received().isEmpty())) {
@@ -108,6 +108,18 @@ public final class HighWaterMarks {
             data = data.awaiting(tracked.mark);
         }
         return received.withData(data);
+    }
+
+    /**
+     * True if a restarted Redis primary seems to be below its mark only because Redis has forgotten the mark's history:
+     * this master has missed the reports since the selection. Such a mark neither shows nor rules out a restore.
+     */
+    private static boolean isObsolete(Mark mark, Group group, ReceivedReport received) {
+        return received.hasPriorPosition()
+                && received.report().member().equals(group.primary())
+                && received.isBehind(mark.received())
+                && group.predatesSelection(mark.received())
+                && group.includesSelection(received.comparablePosition());
     }
 
     private void compare(
