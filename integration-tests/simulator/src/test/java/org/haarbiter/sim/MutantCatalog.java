@@ -786,6 +786,11 @@ final class MutantCatalog {
     /** Mutants that only one seed in thousands catches, or none. A scenario file catches each instead. */
     static final List<Mutant> RARE = List.of(
             scenarioMutant(
+                    "the offsets of Redis replicas are compared although no history links them",
+                    master("rules/PositionComparison"),
+                    "return linked.containsAll(positions);",
+                    "return true;"),
+            scenarioMutant(
                     "a high-water mark from after a Redis primary's selection is discarded",
                     master("observed/HighWaterMarks"),
                     "&& group.predatesSelection(mark.received())",

@@ -39,14 +39,9 @@ final class PositionComparison {
      * @return empty if a replica's offset may count from another start, as after a restart of the primary
      */
     private static List<ReceivedReport> withHighestOffset(GroupSnapshot snapshot, List<ReceivedReport> complete) {
-        List<Position> linked = new ArrayList<>(List.of(snapshot.adopted().parsedMinPosition()));
         List<Position> positions =
                 complete.stream().map(ReceivedReport::received).toList();
-        Position newest = snapshot.positions().newest();
-        if (newest != null && sharesAnyHistory(newest, linked)) {
-            linked.add(newest);
-        }
-        if (!positions.stream().allMatch(position -> sharesAnyHistory(position, linked))) {
+        if (!haveCommonStart(snapshot, positions)) {
             return List.of();
         }
         long highest =
@@ -56,8 +51,23 @@ final class PositionComparison {
                 .toList();
     }
 
-    private static boolean sharesAnyHistory(Position position, List<Position> others) {
-        return others.stream().anyMatch(other -> shareHistory(other, position));
+    /** True if shared histories link all these Redis positions, directly or through those of the primary. */
+    private static boolean haveCommonStart(GroupSnapshot snapshot, List<Position> positions) {
+        List<Position> known = new ArrayList<>(positions);
+        known.add(snapshot.adopted().parsedMinPosition());
+        Position newest = snapshot.positions().newest();
+        if (newest != null) {
+            known.add(newest);
+        }
+        List<Position> linked = new ArrayList<>(known.subList(0, 1));
+        for (int i = 0; i < linked.size(); i++) {
+            for (Position other : known) {
+                if (!linked.contains(other) && shareHistory(linked.get(i), other)) {
+                    linked.add(other);
+                }
+            }
+        }
+        return linked.containsAll(positions);
     }
 
     static List<ReceivedReport> covering(
