@@ -351,7 +351,7 @@ final class InvariantChecker {
             history.ledger.exempt(write -> true, Exemption.NOT_LOSSLESS);
             history.policyNanos = world.eventQueue.now();
         }
-        if (oldGroup == null && newGroup.epoch() == 1 && world.restores == 0) {
+        if (oldGroup == null && newGroup.epoch() == 1 && world.restores == 0 && history.replicatedWrite != null) {
             // A member that had not reported when the adoption was proposed may have acknowledged writes since.
             excuseUncountedAck(
                     history,
