@@ -117,7 +117,7 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
   migration  Migrates N members (default 1,000,000) from PostgreSQL under load. Kills the copy, a service instance and the MySQL
              primary, and restarts PostgreSQL. Prints the longest time without a binding, and exits with 1 if any was lost.
   simulate   Runs the arbiter's cores through N simulated histories with faults, and checks the invariants in each. With --groups,
-             each history is a mass failure in a fleet of that size, with repeated leader changes and group moves.
+             each history is a mass failure in a fleet of that size, with repeated leader changes.
              --from 8 --step 10 runs only the seeds with late, missing and partial probe responses.
                --minutes N      Run seeds of all ranges for this long.
                --offset M       Skip the first M seeds of each range, modulo 50,000,000.

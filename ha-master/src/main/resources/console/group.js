@@ -162,7 +162,7 @@ export function group(name) {
     ${view.phaseDetail ? html`<p class="summary"><a href=${groupPath(name, 'switches', view.epoch)}>Switching for ${duration(view.phaseMillis)}</a>: ${view.phaseDetail}</p>` : nothing}
     ${view.scheduled ? html`<p class="summary">A switchover is scheduled for ${timestamp(view.scheduled.scheduledAtMillis, 'day')} UTC by ${view.scheduled.actor}: ${view.scheduled.reason}</p>` : nothing}
     ${problems(view.problems, item => remedyButton(item, view.epoch))}
-    ${view.epoch ? actions(view) : view.registration ? html`<p class="actions">${button('delete-group', {group: name})}</p>` : nothing}
+    ${view.epoch ? actions(view) : nothing}
     ${view.members.length ? html`<div class="scroll" tabindex="0" role="region" aria-label="Topology">${topology(view.members)}</div>` : nothing}
     ${members(view)}
     ${view.epoch ? charts(poll(`${path}/history`, 10_000), ['mysql', 'mariadb'].includes(view.engine)) : nothing}

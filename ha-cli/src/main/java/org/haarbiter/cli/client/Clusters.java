@@ -45,11 +45,6 @@ public final class Clusters {
         this.err = err;
     }
 
-    /** The cluster selected with {@code --cluster}; empty for none. */
-    public String selected() {
-        return selected;
-    }
-
     /** Whether no masters are configured. */
     public boolean isEmpty() {
         return configs.isEmpty();
@@ -58,7 +53,7 @@ public final class Clusters {
     /** Treats each master of the selected clusters as a cluster of its own, named by its admin address. */
     public Clusters perMaster() throws CliException {
         TreeMap<String, ClientConfig> masters = new TreeMap<>();
-        for (ClientConfig config : selected.isEmpty() ? configs.values() : List.of(config("--cluster", selected))) {
+        for (ClientConfig config : selected.isEmpty() ? configs.values() : List.of(config(selected))) {
             config.masters().forEach(master -> masters.put(master.toString(), config.onlyFor(master)));
         }
         return new Clusters(masters, "", timeoutMillis, err);
@@ -69,22 +64,22 @@ public final class Clusters {
         return selected.isEmpty() && configs.size() > 1;
     }
 
-    /** The client of the named cluster; {@code option} is used in the error message. */
-    public AdminClient clientNamed(String option, String name) throws CliException {
+    /** The client of the named cluster. */
+    public AdminClient clientNamed(String name) throws CliException {
         AdminClient client = clients.get(name);
         if (client == null) {
-            client = new AdminClient(config(option, name), timeoutMillis);
+            client = new AdminClient(config(name), timeoutMillis);
             clients.put(name, client);
         }
         return client;
     }
 
-    private ClientConfig config(String option, String name) throws CliException {
+    private ClientConfig config(String name) throws CliException {
         ClientConfig config = configs.get(name);
         if (config == null) {
             throw new CliException(
                     ExitCode.USAGE,
-                    option + ": '" + name + "' (must be one of 'clusters' in hactl.yaml, "
+                    "--cluster: '" + name + "' (must be one of 'clusters' in hactl.yaml, "
                             + (configs.isEmpty() || configs.containsKey(ClientConfig.UNNAMED)
                                     ? "which has none, or is overridden by --masters or HA_MASTERS"
                                     : String.join(", ", configs.keySet()))
@@ -96,7 +91,7 @@ public final class Clusters {
     /** The client of the selected cluster, the only cluster, or the cluster that owns the group. */
     public AdminClient client(@Nullable String group) throws CliException {
         if (!spansMultiple()) {
-            return clientNamed("--cluster", selected.isEmpty() ? configs.firstKey() : selected);
+            return clientNamed(selected.isEmpty() ? configs.firstKey() : selected);
         }
         if (group == null) {
             throw ambiguousCluster("this command is for one cluster", List.copyOf(configs.keySet()));
@@ -127,7 +122,7 @@ public final class Clusters {
         if (owners.size() > 1) {
             throw ambiguousCluster("several clusters have a group '" + group + "'", owners);
         }
-        return clientNamed("--cluster", owners.get(0));
+        return clientNamed(owners.get(0));
     }
 
     private static CliException ambiguousCluster(String reason, List<String> names) {
@@ -135,13 +130,12 @@ public final class Clusters {
     }
 
     /** Parses the group view from each response that has one, by cluster. */
-    public SortedMap<String, GroupView> groups(SortedMap<String, QueryResult> results) throws CliException {
+    private SortedMap<String, GroupView> groups(SortedMap<String, QueryResult> results) throws CliException {
         TreeMap<String, GroupView> views = new TreeMap<>();
         for (Map.Entry<String, QueryResult> entry : results.entrySet()) {
             String body = entry.getValue().body();
             if (body != null) {
-                views.put(
-                        entry.getKey(), clientNamed("--cluster", entry.getKey()).read(body, GroupView.class));
+                views.put(entry.getKey(), clientNamed(entry.getKey()).read(body, GroupView.class));
             }
         }
         return views;
@@ -151,7 +145,7 @@ public final class Clusters {
     public SortedMap<String, QueryResult> queryAll(String path) throws CliException {
         TreeMap<String, CompletableFuture<QueryResult>> futures = new TreeMap<>();
         for (String name : configs.keySet()) {
-            AdminClient client = clientNamed("--cluster", name);
+            AdminClient client = clientNamed(name);
             futures.put(
                     name,
                     CompletableFuture.supplyAsync(() -> query(client, path), task -> new Thread(task, name).start()));

@@ -30,7 +30,7 @@ final class FleetStatus {
         for (Map.Entry<String, Clusters.QueryResult> entry :
                 clusters.queryAll("/v1/status").entrySet()) {
             String name = entry.getKey();
-            AdminClient client = clusters.clientNamed("--cluster", name);
+            AdminClient client = clusters.clientNamed(name);
             String body = entry.getValue().body();
             CliException failure = entry.getValue().failure();
             if (failure != null) {

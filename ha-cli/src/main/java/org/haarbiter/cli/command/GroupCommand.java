@@ -16,7 +16,6 @@ import org.haarbiter.common.api.GroupView;
 import org.haarbiter.common.api.MemberView;
 import org.haarbiter.common.api.PolicyPatch;
 import org.haarbiter.common.api.ReadinessView;
-import org.haarbiter.common.api.RegistrationView;
 import org.haarbiter.common.api.StatusView;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -33,7 +32,6 @@ import picocli.CommandLine.Parameters;
             GroupHistoryCommand.class,
             GroupCommand.Set.class,
             GroupApplyCommand.class,
-            GroupMoveCommand.class,
             RotatePasswordCommand.class,
             GroupCommand.Forget.class
         })
@@ -86,14 +84,6 @@ final class GroupCommand extends ParentCommand {
 
         private void print(List<GroupSummary> groups) {
             out().print(table(hactl().printer(), groups));
-            for (GroupSummary group : groups) {
-                if (!group.pendingMembers().isEmpty()) {
-                    out().println(group.name() + " is registered, but no heartbeat was received from the agents of "
-                            + String.join(", ", group.pendingMembers())
-                            + " (start ha-agent beside these servers; hactl group show "
-                            + group.name() + ")");
-                }
-            }
         }
     }
 
@@ -128,9 +118,7 @@ final class GroupCommand extends ParentCommand {
             description = {
                 "Deletes a decommissioned group. It is removed from hactl status, alerts and DNS. Stop"
                         + " its servers and their agents first: while agents send heartbeats, the group would be"
-                        + " adopted again. Prompts for confirmation.",
-                "For a group that is not adopted yet, cancels the registration made by hactl group move;"
-                        + " the group is then adopted based on what its agents report."
+                        + " adopted again. Prompts for confirmation."
             })
     static final class Forget extends MutatingCommand {
         @Parameters(paramLabel = "GROUP", description = "The group's name.")
@@ -183,19 +171,6 @@ final class GroupCommand extends ParentCommand {
                             : ", epoch " + view.epoch() + ", "
                                     + view.guarantees().durability()));
             hactl.problemPrinter().print(view.problems());
-            RegistrationView registration = view.registration();
-            if (registration != null) {
-                out.println(
-                        "Registered:      " + registration.engine() + " at " + String.join(", ", registration.members())
-                                + ", durability " + registration.durability() + " (" + registration.actor() + ": "
-                                + registration.reason()
-                                + ")");
-                out.println("Missing agents:  "
-                        + (registration.pendingMembers().isEmpty()
-                                ? "none"
-                                : String.join(", ", registration.pendingMembers())
-                                        + " (start ha-agent beside these servers)"));
-            }
             if (!view.phase().equals("steady") && !view.phase().equals("none")) {
                 out.println("Phase:           " + view.phase() + " for "
                         + TablePrinter.duration(view.phaseMillis()) + ": "

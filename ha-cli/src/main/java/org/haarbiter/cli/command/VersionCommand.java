@@ -66,8 +66,8 @@ final class VersionCommand extends HactlCommand {
                 masters.queryAll("/v1/masters?local=true").entrySet()) {
             String admin = entry.getKey();
             try {
-                MastersView view = masters.clientNamed("--masters", admin)
-                        .read(entry.getValue().requireBody(), MastersView.class);
+                MastersView view =
+                        masters.clientNamed(admin).read(entry.getValue().requireBody(), MastersView.class);
                 versions.add(new MasterVersion(admin, view.respondingMaster(), view.version(), null));
             } catch (CliException e) {
                 String error = e.exitCode() == ExitCode.UNREACHABLE ? "unreachable" : e.getMessage();

@@ -251,44 +251,8 @@ public sealed interface AdminCommand {
     /** Changes a group's policy. */
     record SetPolicy(String group, PolicyPatch policy, String actor, String reason) implements AdminOnly {}
 
-    /**
-     * Registers a group whose agents have not reported yet.
-     *
-     * @param policy overrides of the default policy for such groups; null for none
-     */
-    record RegisterGroup(
-            String group,
-            GroupRegistration registration,
-            @Nullable PolicyPatch policy,
-            String actor,
-            String reason) implements AdminOnly {}
-
-    /** Deletes a decommissioned group, or cancels its registration. */
+    /** Deletes a decommissioned or released group. */
     record DeleteGroup(String group, String actor, String reason) implements AdminOnly {}
-
-    /**
-     * The first step of moving a group to this cluster, which then neither adopts the group nor responds to its agents.
-     *
-     * @param from the cluster that owns the group
-     * @param epoch the group's epoch in that cluster
-     */
-    record ReserveGroup(String group, String from, long epoch, String actor, String reason) implements AdminOnly {}
-
-    /**
-     * The second step of moving a group: the owning cluster hands it over and leaves its DNS records unchanged.
-     *
-     * @param to the cluster that will take the group over
-     * @param expectedEpoch reject the command unless the group is at this epoch; 0 for any
-     */
-    record HandOverGroup(String group, String to, long expectedEpoch, String actor, String reason)
-            implements AdminOnly {}
-
-    /**
-     * The last step of moving a group to this cluster. The caller asserts that the other cluster has handed it over.
-     *
-     * @param force proceed even if the group cannot be adopted immediately
-     */
-    record TakeOverGroup(String group, boolean force, String actor, String reason) implements AdminOnly {}
 
     /**
      * Accepts an agent that has joined with a fleet token, or that reports for an adopted group under a new name.

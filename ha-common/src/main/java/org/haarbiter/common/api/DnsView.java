@@ -68,17 +68,4 @@ public record DnsView(
             values = List.copyOf(values);
         }
     }
-
-    /**
-     * Whether the other cluster could take over this cluster's DNS records: both update the same server in the same
-     * way, or neither has a zone.
-     */
-    public boolean sharesZoneWith(DnsView other) {
-        boolean local = provider.kind() == Provider.Kind.ZONE_FILE || provider.kind() == Provider.Kind.EMBEDDED;
-        return !local
-                && provider.kind() == other.provider.kind()
-                && provider.server().equalsIgnoreCase(other.provider.server())
-                && zone.equalsIgnoreCase(other.zone)
-                && templates.equals(other.templates);
-    }
 }

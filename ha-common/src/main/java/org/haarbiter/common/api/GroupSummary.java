@@ -19,7 +19,6 @@ import org.jspecify.annotations.Nullable;
  * @param epoch the fencing token; 0 until the group is adopted
  * @param health member health statistics
  * @param dns {@code current}, {@code pending} or {@code none}: whether DNS points to the primary
- * @param pendingMembers until the group is adopted, the addresses of registered servers that no agent has reported yet
  * @param addressChanges member address changes that await an operator's confirmation
  * @param problems as in {@link GroupView}
  * @param scheduled the scheduled switchover; null for none
@@ -36,14 +35,12 @@ public record GroupSummary(
         long epoch,
         Health health,
         String dns,
-        List<String> pendingMembers,
         List<AddressChange> addressChanges,
         List<Problem> problems,
         @Nullable ScheduledView scheduled,
         PolicySummary policy,
         WhyView.@Nullable CompletedSwitch lastSuccessfulSwitch) {
     public GroupSummary {
-        pendingMembers = List.copyOf(pendingMembers);
         addressChanges = List.copyOf(addressChanges);
         problems = List.copyOf(problems);
     }
@@ -107,7 +104,6 @@ public record GroupSummary(
                 epoch,
                 updatedHealth,
                 dns,
-                pendingMembers,
                 addressChanges,
                 problems,
                 scheduled,

@@ -17,8 +17,6 @@ import org.jspecify.annotations.Nullable;
  * @param phaseMillis how long the responding master has seen the group in this phase
  * @param primary the current or designated primary; empty until the group is adopted
  * @param guarantees the group's write guarantees
- * @param ownerCluster the other arbiter cluster that manages the group; empty for none
- * @param registration the group's registration; null if there is none, or the group is adopted
  * @param pause the pause that applies to the group; null if there is none
  * @param settings the configured or default settings; null until the group is adopted
  * @param defaultPolicy the policy that the masters' settings give this group unless an operator changes it; null until it is adopted
@@ -38,8 +36,6 @@ public record GroupView(
         long phaseMillis,
         String primary,
         Guarantees guarantees,
-        String ownerCluster,
-        @Nullable RegistrationView registration,
         @Nullable PauseView pause,
         @Nullable GroupSettings settings,
         @Nullable PolicyPatch defaultPolicy,
@@ -58,7 +54,6 @@ public record GroupView(
      *
      * @param durability {@code lossless}, {@code bounded} with its limits, or {@code available}; empty until the group
      *     is adopted
-     * @param protocol its replication protocol, as in {@link GroupRegistration}; empty until the group is adopted
      * @param unit the unit of positions: {@code transactions} or {@code bytes}; empty if unknown
      * @param ackDescription describes the acks that writes require from replicas; empty until the group is adopted
      * @param requiredAcks the number of acks that each commit is known to have waited for
@@ -70,7 +65,6 @@ public record GroupView(
      */
     public record Guarantees(
             String durability,
-            String protocol,
             String unit,
             String ackDescription,
             int requiredAcks,

@@ -7,7 +7,7 @@ import java.util.regex.Pattern;
  * goal, so that masters whose log was restored or lost can detect decisions that they are missing.
  *
  * @param groupId distinguishes the group from others of the same name. Chosen randomly at the first adoption, and kept
- *     when the group moves to another arbiter cluster or masters with an empty log adopt it again; 0 only in
+ *     when masters with an empty log adopt the group again; 0 only in
  *     {@link #NONE}
  * @param epoch the group's epoch; 0 only in {@link #NONE} and after a release
  * @param revision counts the decisions about the group's primary, members and durability, from 1

@@ -80,7 +80,7 @@ public record Goal(
 
     /**
      * True unless this goal comes from an earlier leader than the agent's accepted goal. A higher epoch comes with a
-     * lower term only after the group has moved to another arbiter cluster, which has its own terms.
+     * lower term only from restored or empty masters that have adopted the group again.
      */
     public boolean supersedes(long acceptedTerm, long acceptedEpoch) {
         return term >= acceptedTerm || epoch > acceptedEpoch;

@@ -15,8 +15,8 @@ public enum AccessRole {
      */
     OPERATOR("an operator"),
     /**
-     * Changes inventory and configuration: masters, policies, traffic classes, DNS records, endpoints, group
-     * registration and deletion.
+     * Changes inventory and configuration: masters, policies, traffic classes, DNS records, endpoints and the
+     * deletion of groups.
      */
     ADMIN("an admin");
 

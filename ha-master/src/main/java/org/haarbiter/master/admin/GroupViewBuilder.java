@@ -6,7 +6,6 @@ import java.util.Locale;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.SortedMap;
-import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.stream.Stream;
 import org.haarbiter.common.api.AddressChange;
@@ -18,13 +17,11 @@ import org.haarbiter.common.api.GroupView;
 import org.haarbiter.common.api.MemberView;
 import org.haarbiter.common.api.PolicyPatch;
 import org.haarbiter.common.api.ReadinessView;
-import org.haarbiter.common.api.RegistrationView;
 import org.haarbiter.common.api.ScheduledView;
 import org.haarbiter.common.api.TrafficClassSpec;
 import org.haarbiter.common.api.WhyView;
 import org.haarbiter.common.model.ClusterNode;
 import org.haarbiter.common.model.DurationFormat;
-import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.master.core.Arbiter;
@@ -38,7 +35,6 @@ import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.OperatorOverrides;
 import org.haarbiter.master.core.state.Policy;
-import org.haarbiter.master.core.state.RegisteredGroup;
 import org.haarbiter.master.core.state.TrafficClass;
 import org.jspecify.annotations.Nullable;
 
@@ -95,7 +91,7 @@ final class GroupViewBuilder {
                 primaryView.map(MemberView::site).orElse(""),
                 group == null ? 0 : group.epoch(),
                 new GroupSummary.Health(
-                        members.size() + snapshot.pendingMembers().size(),
+                        members.size(),
                         (int) members.stream().filter(MemberView::healthy).count(),
                         syncReplicas(),
                         Views.nullIfUnknown(lag),
@@ -107,7 +103,6 @@ final class GroupViewBuilder {
                                 .toList(),
                         problemSites()),
                 dns.state(),
-                toStrings(snapshot.pendingMembers()),
                 addressChanges(),
                 problems,
                 scheduledSwitchover(),
@@ -206,15 +201,12 @@ final class GroupViewBuilder {
                 observed.primary(),
                 new GroupView.Guarantees(
                         group == null ? "" : group.policy().describe(group.protocol()),
-                        group == null ? "" : Views.label(group.protocol()),
                         unit(),
                         group == null ? "" : group.protocol().describeAcks(group.requiredAcks()),
                         group == null ? 0 : group.requiredAcks(),
                         group == null ? 0 : group.desiredAcks(),
                         group == null ? List.of() : List.copyOf(group.peers()),
                         group == null ? "" : guarantees.agentLossProtection(group)),
-                snapshot.ownerCluster(),
-                registration(),
                 Views.pauseView(observed.pause(), observed.pauseScope()),
                 group == null ? null : settings(group),
                 group == null ? null : toPatch(snapshot.defaultPolicy()),
@@ -325,8 +317,7 @@ final class GroupViewBuilder {
         if (group != null) {
             return group.engine();
         }
-        RegisteredGroup registered = snapshot.registered();
-        return allReports().map(MemberReport::engine).findFirst().orElse(registered == null ? "" : registered.engine());
+        return allReports().map(MemberReport::engine).findFirst().orElse("");
     }
 
     private Stream<MemberReport> allReports() {
@@ -339,24 +330,6 @@ final class GroupViewBuilder {
             return group.protocol().unit();
         }
         return allReports().map(report -> report.protocol().unit()).findFirst().orElse("");
-    }
-
-    private @Nullable RegistrationView registration() {
-        RegisteredGroup registered = snapshot.registered();
-        return registered == null
-                ? null
-                : new RegistrationView(
-                        registered.engine(),
-                        registered.policy().describe(registered.protocol()),
-                        toStrings(registered.members()),
-                        toStrings(snapshot.pendingMembers()),
-                        registered.actor(),
-                        registered.reason(),
-                        registered.timestampMillis());
-    }
-
-    private static List<String> toStrings(SortedSet<HostPort> addresses) {
-        return addresses.stream().map(HostPort::toString).toList();
     }
 
     private String summaryMessage() {

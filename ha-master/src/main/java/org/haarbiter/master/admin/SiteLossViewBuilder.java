@@ -26,10 +26,10 @@ public final class SiteLossViewBuilder {
         this.masters = masterInfo.placement();
     }
 
-    /** Adds a group, unless it is unknown or another arbiter cluster manages it. Call it on the arbiter's thread. */
+    /** Adds a group, unless it is unknown. Call it on the arbiter's thread. */
     public void add(Arbiter arbiter, String name, long nowNanos, long timestampMillis) {
         GroupSnapshot snapshot = arbiter.snapshot(name, nowNanos, timestampMillis);
-        if (!arbiter.isKnownGroup(name) || !snapshot.ownerCluster().isEmpty()) {
+        if (!arbiter.isKnownGroup(name)) {
             return;
         }
         Group group = snapshot.group();

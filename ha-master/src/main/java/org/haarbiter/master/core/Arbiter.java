@@ -281,7 +281,7 @@ public final class Arbiter {
         liveness.scan(nowNanos);
         liveness.acceptConfirmations();
         switchLimiter.beginPass();
-        for (GroupTracker tracker : trackers.dueForEvaluation(state, nowNanos)) {
+        for (GroupTracker tracker : trackers.dueForEvaluation(nowNanos)) {
             LogEntry entry = evaluate(tracker, nowNanos, timestampMillis);
             if (entry != null) {
                 entries.add(entry);
@@ -583,7 +583,7 @@ public final class Arbiter {
 
     /** True if the group is in {@link #groups}; cheaper than building that set. */
     public boolean isKnownGroup(String group) {
-        return trackers.isKnown(state, group);
+        return trackers.isKnown(group);
     }
 
     /** The latest report of each member of a group. */
@@ -655,7 +655,7 @@ public final class Arbiter {
     /** The full goal of a member; null if the member has not reported or its goal cannot be determined yet. */
     public @Nullable Goal goal(String group, String member) {
         GroupTracker tracker = trackers.get(group);
-        return tracker == null || state.isOwnedElsewhere(group)
+        return tracker == null
                 ? null
                 : errorIsolation.runIsolated(group, () -> tracker.goal(state, member, term()));
     }
@@ -663,7 +663,7 @@ public final class Arbiter {
     /** The goal of a {@linkplain org.haarbiter.common.model.HeartbeatResponse#advisory response} that is not enforced; null for none. */
     public @Nullable Goal advisoryGoal(String group, String member) {
         GroupTracker tracker = trackers.get(group);
-        return tracker == null || !isLeader() || state.isOwnedElsewhere(group)
+        return tracker == null || !isLeader()
                 ? null
                 : errorIsolation.runIsolated(group, () -> tracker.advisoryGoal(state, member, term()));
     }

@@ -768,9 +768,9 @@ final class GroupTracker {
     }
 
     /**
-     * True if the primary of a group that just moved here still has the other arbiter cluster's goal. It may be
-     * requesting a peer lease. A peer that learned the new epoch first would deny it, and the primary would be fenced
-     * needlessly.
+     * True if restored or empty masters have just adopted the group again, and its primary still has the goal of the
+     * lost masters. The primary may be requesting a peer lease. A peer that learned the new epoch first would deny it,
+     * and the primary would be fenced needlessly.
      */
     private boolean waitsForPrimary(String member) {
         Group group = adopted;

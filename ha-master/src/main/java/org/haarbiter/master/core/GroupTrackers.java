@@ -67,22 +67,15 @@ final class GroupTrackers {
         boolean listenedLongEnough = nowNanos - listeningSinceNanos >= EXPIRY_NANOS;
         trackers.values().removeIf(tracker -> {
             tracker.expireAgents(state, nowNanos - 2 * heartbeatTimeoutNanos);
-            if (tracker.group() != null) {
-                return false;
-            }
-            // The agents of a group that has moved to another arbiter cluster are expected to stop reporting here.
-            return state.isOwnedElsewhere(tracker.name())
-                    ? tracker.isIdleSince(nowNanos - heartbeatTimeoutNanos)
-                    : listenedLongEnough && tracker.isIdleSince(nowNanos - EXPIRY_NANOS);
+            return tracker.group() == null && listenedLongEnough && tracker.isIdleSince(nowNanos - EXPIRY_NANOS);
         });
     }
 
     /** The groups that are not backing off, in priority order. */
-    List<GroupTracker> dueForEvaluation(ClusterState state, long nowNanos) {
-        state.registered().keySet().forEach(this::getOrCreate);
+    List<GroupTracker> dueForEvaluation(long nowNanos) {
         List<GroupTracker> due = new ArrayList<>();
         for (GroupTracker tracker : trackers.values()) {
-            if (!tracker.backoff().isActive(nowNanos) && isKnown(state, tracker.name())) {
+            if (!tracker.backoff().isActive(nowNanos) && isKnown(tracker.name())) {
                 due.add(tracker);
             }
         }
@@ -111,7 +104,6 @@ final class GroupTrackers {
     /** Every group that is in the log or was reported by an agent. */
     SortedSet<String> groupNames(ClusterState state) {
         TreeSet<String> names = new TreeSet<>(state.groups().keySet());
-        names.addAll(state.registered().keySet());
         for (GroupTracker tracker : trackers.values()) {
             if (tracker.group() == null && tracker.hasReports()) {
                 names.add(tracker.name());
@@ -121,10 +113,9 @@ final class GroupTrackers {
     }
 
     /** True if the group is among the {@link #groupNames}. */
-    boolean isKnown(ClusterState state, String group) {
+    boolean isKnown(String group) {
         GroupTracker tracker = trackers.get(group);
-        return (tracker != null && (tracker.group() != null || tracker.hasReports()))
-                || state.registeredGroup(group) != null;
+        return tracker != null && (tracker.group() != null || tracker.hasReports());
     }
 
     void setSettings(RuleSettings changed) {

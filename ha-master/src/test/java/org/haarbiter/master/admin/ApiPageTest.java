@@ -15,7 +15,6 @@ import java.util.TreeMap;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
-import org.haarbiter.common.api.GroupRegistration;
 import org.haarbiter.common.docs.GeneratedPage;
 import org.junit.jupiter.api.Test;
 
@@ -213,7 +212,6 @@ class ApiPageTest {
         return source.substring(start, source.indexOf("*/", start))
                 .replaceAll("\\s*\\n\\s*\\*?", " ")
                 .replace("<p>", "")
-                .replace("{@value #MAX_MEMBERS}", String.valueOf(GroupRegistration.MAX_MEMBERS))
                 .replaceAll("\\{@(?:code|link)\\s+#?((?:[^{}]++|\\{\\w+\\})+)\\}", "`$1`")
                 .replaceAll("\\s+", " ")
                 .strip();

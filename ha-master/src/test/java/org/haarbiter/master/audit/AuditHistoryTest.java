@@ -45,7 +45,6 @@ class AuditHistoryTest {
         return new ClusterState(
                 1,
                 new TreeMap<>(),
-                new TreeMap<>(),
                 ChangeHistory.EMPTY,
                 null,
                 new TreeMap<>(),

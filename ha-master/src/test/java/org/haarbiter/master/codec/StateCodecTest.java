@@ -59,7 +59,6 @@ import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.PolicyEntries;
 import org.haarbiter.master.core.state.PromotionPolicy;
 import org.haarbiter.master.core.state.RebuildPolicy;
-import org.haarbiter.master.core.state.RegisteredGroup;
 import org.haarbiter.master.core.state.ReportEntries;
 import org.haarbiter.master.core.state.ServingMembers;
 import org.haarbiter.master.core.state.SitePolicy;
@@ -74,7 +73,7 @@ import org.junit.jupiter.api.Test;
 
 class StateCodecTest {
     /** The index of {@link DnsEntries.EndpointGroupSet} in the entry list. */
-    private static final int ENDPOINTS_SET_INDEX = 25;
+    private static final int ENDPOINTS_SET_INDEX = 22;
 
     private final StateCodec codec = new StateCodec();
 
@@ -107,22 +106,7 @@ class StateCodecTest {
     private static List<LogEntry> entriesWithoutRelease() {
         TreeMap<String, Member> members = new TreeMap<>(Map.of("a", member("a", 1), "b", member("b", 2)));
         TreeMap<String, String> details = new TreeMap<>(Map.of("reported_a", "dead"));
-        TreeSet<HostPort> addresses =
-                new TreeSet<>(Set.of(new HostPort("10.0.0.1", 3306), new HostPort("10.0.0.2", 3306)));
         return List.of(
-                new MemberEntries.GroupRegistered(new RegisteredGroup(
-                        "h",
-                        "redis",
-                        ReplicationProtocol.REDIS,
-                        Policy.AVAILABLE,
-                        false,
-                        addresses,
-                        "me",
-                        "import",
-                        1)),
-                new MemberEntries.GroupDeleted("h", 0, "me", "by mistake", 1),
-                new MemberEntries.GroupRegistered(new RegisteredGroup(
-                        "g", "mysql", ReplicationProtocol.MYSQL, Policy.LOSSLESS, true, addresses, "me", "import", 1)),
                 new MemberEntries.GroupAdopted(
                         "g",
                         "mysql",
@@ -371,7 +355,6 @@ class StateCodecTest {
                         13),
                 new MemberEntries.GroupDeleted("g", 3, "me", "its hosts are gone", 14),
                 new DnsEntries.GroupDnsRemoved(new TreeMap<>(Map.of("g", 4L)), 15),
-                new MemberEntries.OwnerChanged("far", "east", 4, false, "me", "it comes soon", 15),
                 new MemberEntries.GroupAdopted(
                         "g",
                         "mysql",

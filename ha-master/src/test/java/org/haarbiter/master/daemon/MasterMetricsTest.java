@@ -93,7 +93,6 @@ class MasterMetricsTest {
         ClusterState deleted = new ClusterState(
                 empty.formatVersion(),
                 empty.groups(),
-                empty.registered(),
                 empty.changes(),
                 null,
                 empty.sites(),
@@ -101,7 +100,7 @@ class MasterMetricsTest {
                 empty.reports(),
                 empty.endpoints(),
                 empty.removedEndpoints(),
-                new TreeMap<>(Map.of("g", new GroupTombstone(3, new TreeSet<>(), false, "", null))),
+                new TreeMap<>(Map.of("g", new GroupTombstone(3, new TreeSet<>(), false, null))),
                 0,
                 List.of(),
                 empty.enrollments(),

@@ -59,7 +59,6 @@ class ProblemMetricsTest {
                 new GroupSummary.Health(3, 3, List.of(), 0L, 250L, List.of(), List.of(), new TreeMap<>()),
                 "none",
                 List.of(),
-                List.of(),
                 List.of(problems),
                 null,
                 new GroupSummary.PolicySummary(5, "lossless", "none", false),

@@ -15,7 +15,6 @@ import java.util.stream.Collectors;
 import org.haarbiter.common.api.AddressChange;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.DnsView;
-import org.haarbiter.common.api.GroupRegistration;
 import org.haarbiter.common.api.GroupSummary;
 import org.haarbiter.common.api.MasterView;
 import org.haarbiter.common.api.MastersView;
@@ -95,7 +94,7 @@ final class MasterScenario {
     private static final String VERBS =
             "config, leader, step-down, partition, peer-report, steady, heartbeat, send, deliver, converge, wait, stall,"
                     + " commit, fail, replay, dns-verified, sources, promote, switchover, failover, rebuild, accept, remove, demote, pause,"
-                    + " resume, policy, ack, adopt, plan, release, hand-over, take-over, delete, register, schedule, confirm, unschedule, fence,"
+                    + " resume, policy, ack, adopt, plan, release, delete, schedule, confirm, unschedule, fence,"
                     + " unfence, rebuilds, drills, drill, traffic-class, hook, site, downtime, downtime-end, why, show, outage, report, restart,"
                     + " restart-without-log, apply, backup, restore, new-secret, dns-repair, truncation, problems, dns, resolved";
 
@@ -199,8 +198,6 @@ final class MasterScenario {
                     "resume",
                     "policy",
                     "ack",
-                    "hand-over",
-                    "take-over",
                     "delete" -> runCommand(line);
             case "adopt" ->
                 submit(
@@ -216,7 +213,6 @@ final class MasterScenario {
                 submit(
                         requireLeader(line),
                         new AdminCommand.Release(GROUP, line.arguments().contains("--no-switchover"), "ann", "trial"));
-            case "register" -> submit(requireLeader(line), registerCommand(line));
             case "schedule" ->
                 submit(
                         requireLeader(line),
@@ -753,7 +749,7 @@ final class MasterScenario {
         if (args.size() != (needsArgument ? 1 : 0) && !(allowsArgument && args.size() == 1)) {
             throw line.error(
                     "must be promote MEMBER [--accept-data-loss], switchover [MEMBER], failover [MEMBER] [--accept-data-loss], demote MEMBER, rebuild MEMBER, remove MEMBER, policy DURABILITY,"
-                            + " delete, hand-over, take-over, ack, pause [fleet] [for MILLIS] or resume [fleet]");
+                            + " delete, ack, pause [fleet] [for MILLIS] or resume [fleet]");
         }
         AdminCommand command = switch (line.verb()) {
             case "promote" -> new AdminCommand.Promote(group, args.get(0), acceptDataLoss, 0, "ann", reason);
@@ -785,8 +781,6 @@ final class MasterScenario {
                         reason);
             case "pause" -> new AdminCommand.Pause(group.isEmpty() ? null : group, null, durationMillis, "ann", reason);
             case "delete" -> new AdminCommand.DeleteGroup(group, "ann", reason);
-            case "hand-over" -> new AdminCommand.HandOverGroup(group, "east", 0, "ann", reason);
-            case "take-over" -> new AdminCommand.TakeOverGroup(group, false, "ann", reason);
             case "ack" -> new AdminCommand.Ack(group, "ann", reason);
             default -> new AdminCommand.Resume(group.isEmpty() ? null : group, null, "ann", reason);
         };
@@ -807,28 +801,6 @@ final class MasterScenario {
                     ScenarioAgent.address(parts[1]).toString()));
         }
         return new AdminCommand.ConfirmAddresses(GROUP, changes, "ann", "new network");
-    }
-
-    /** Registers MySQL servers at these members' addresses. The last token may be a durability mode. */
-    private static AdminCommand registerCommand(ScenarioLine line) {
-        List<String> members = new ArrayList<>();
-        String durability = null;
-        String rebuild = null;
-        for (String token : line.arguments()) {
-            if (token.startsWith("durability=")) {
-                durability = line.pair(token)[1];
-            } else if (token.startsWith("rebuild=")) {
-                rebuild = line.pair(token)[1];
-            } else {
-                members.add(ScenarioAgent.address(token).toString());
-            }
-        }
-        return new AdminCommand.RegisterGroup(
-                GROUP,
-                new GroupRegistration("mysql", "mysql", members),
-                new PolicyPatch(durability, null, null, null, null, null, null, null, null, rebuild, null),
-                "ann",
-                "migration");
     }
 
     private static AdminCommand promotionCommand(ScenarioLine line) {

@@ -123,19 +123,7 @@ final class FaultInjector {
         for (int i = 0; i <= world.groups.size() / 10; i++) {
             SimGroup victim = randomGroup();
             schedule(2_500, endMillis, () -> kill(randomServer(victim)));
-            SimGroup movedGroup = randomGroup();
-            schedule(2_000, endMillis, () -> moveGroup(movedGroup));
         }
-    }
-
-    private void moveGroup(SimGroup group) {
-        world.command(new AdminCommand.HandOverGroup(group.name, "other", 0, "operator", "group move"));
-        schedule(20, 200, () -> {
-            if (world.invariants.latestState().isOwnedElsewhere(group.name)) {
-                world.takeOver(group);
-                schedule(20, 1_500, () -> world.takeOver(group));
-            }
-        });
     }
 
     private SimGroup randomGroup() {

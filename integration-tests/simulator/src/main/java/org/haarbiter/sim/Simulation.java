@@ -109,7 +109,7 @@ public final class Simulation {
     }
 
     /**
-     * Runs one seed. A positive {@code fleetSize} simulates a mass failure and group moves with that many groups. With
+     * Runs one seed. A positive {@code fleetSize} simulates a mass failure with that many groups. With
      * 0, the seed determines the number of groups and the faults.
      */
     static Result run(long seed, int fleetSize, boolean keepTrace) {
@@ -551,9 +551,6 @@ public final class Simulation {
                         ? List.<String>of()
                         : committed.maintenance().overrides().fenced().keySet()) {
                     world.command(new AdminCommand.Unfence(group.name, member, "operator", "the faults are over"));
-                }
-                if (world.invariants.latestState().isOwnedElsewhere(group.name)) {
-                    world.takeOver(group);
                 }
                 if (committed != null) {
                     group.servers.stream()

@@ -2,13 +2,11 @@ package org.haarbiter.sim;
 
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.TreeMap;
 import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 import org.haarbiter.agent.core.PrimaryProber;
 import org.haarbiter.common.api.AdminCommand;
-import org.haarbiter.common.api.GroupRegistration;
 import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.common.model.HeartbeatResponse;
 import org.haarbiter.common.model.PeerLeaseRequest;
@@ -162,26 +160,6 @@ final class World {
      */
     boolean isLarge() {
         return config.groups() > 10;
-    }
-
-    /**
-     * Takes over a released group. The same masters act as the receiving arbiter cluster, which knows the group only
-     * from its agents' reports.
-     */
-    void takeOver(SimGroup group) {
-        if (invariants.latestState().registeredGroup(group.name) != null) {
-            command(new AdminCommand.TakeOverGroup(group.name, true, "operator", "group move"));
-            return;
-        }
-        List<String> addresses =
-                group.servers.stream().map(server -> server.address.toString()).toList();
-        String kind = group.kind.name().toLowerCase(Locale.ROOT);
-        command(new AdminCommand.RegisterGroup(
-                group.name,
-                new GroupRegistration(group.kind.toString(), kind, addresses),
-                null,
-                "operator",
-                "group move"));
     }
 
     void start() {

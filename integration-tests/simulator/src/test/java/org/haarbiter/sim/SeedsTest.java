@@ -29,7 +29,7 @@ class SeedsTest {
     }
 
     @Test
-    void massFailuresAndGroupMovesKeepInvariants() throws InterruptedException {
+    void massFailuresKeepInvariants() throws InterruptedException {
         assertThat(SimulatorMain.runSeeds(1, 1, SEEDS / 20, 3, System.out))
                 .as("small fleets")
                 .isTrue();

@@ -3,21 +3,18 @@ package org.haarbiter.master.core.commands;
 import java.util.List;
 import java.util.Locale;
 import java.util.SortedMap;
-import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import org.haarbiter.common.api.AddressChange;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.DnsRecordSpec;
 import org.haarbiter.common.api.EndpointGroupSpec;
-import org.haarbiter.common.api.GroupRegistration;
 import org.haarbiter.common.api.PolicyPatch;
 import org.haarbiter.common.api.SiteSpec;
 import org.haarbiter.common.api.TrafficClassSpec;
 import org.haarbiter.common.model.CheckKind;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.NameSyntax;
-import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.master.core.endpoints.CheckedEndpoint;
 import org.haarbiter.master.core.endpoints.EndpointCheck;
 import org.haarbiter.master.core.endpoints.EndpointGroup;
@@ -75,40 +72,6 @@ public final class CommandArguments {
             check("group", group == null ? null : "'" + group + "' (must be omitted if a site is given)");
             check("site: name", site.name().isEmpty() ? "missing" : null);
         }
-    }
-
-    static void checkReservation(AdminCommand.ReserveGroup command) {
-        check("group", NameSyntax.groupNameError(command.group()));
-        checkName("from", command.from());
-    }
-
-    static void checkRegistration(AdminCommand.RegisterGroup command) {
-        GroupRegistration spec = command.registration();
-        check("group", NameSyntax.groupNameError(command.group()));
-        if (!NameSyntax.NAME.matcher(spec.engine()).matches()) {
-            throw new InvalidCommandException(
-                    "engine", "'" + spec.engine() + "' (must match 'engine' in the settings of the group's agents)");
-        }
-        protocol(spec);
-        memberAddresses(spec);
-        if (command.policy() != null) {
-            policyModes(command.policy());
-        }
-    }
-
-    static ReplicationProtocol protocol(GroupRegistration spec) {
-        return parseEnum("protocol", spec.protocol(), List.of(ReplicationProtocol.values()));
-    }
-
-    static SortedSet<HostPort> memberAddresses(GroupRegistration spec) {
-        TreeSet<HostPort> addresses = new TreeSet<>();
-        spec.members().forEach(text -> addresses.add(parseHostPort("members", text)));
-        if (addresses.isEmpty() || spec.members().size() > GroupRegistration.MAX_MEMBERS) {
-            throw new InvalidCommandException(
-                    "members",
-                    spec.members().size() + " addresses (must be 1 to " + GroupRegistration.MAX_MEMBERS + ")");
-        }
-        return addresses;
     }
 
     /** Returns the address changes by member name. */
@@ -252,7 +215,7 @@ public final class CommandArguments {
                 endpoints);
     }
 
-    static void checkName(String field, String name) {
+    private static void checkName(String field, String name) {
         check(field, NameSyntax.NAME.matcher(name).matches() ? null : "'" + name + "' (must be a name)");
     }
 

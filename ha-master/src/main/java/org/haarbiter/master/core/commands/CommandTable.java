@@ -69,16 +69,9 @@ public final class CommandTable {
             evacuation(AdminCommand.EndEvacuation.class, Evacuation.Action.END),
             onGroup(AdminCommand.SetPolicy.class, CommandValidator::changePolicy)
                     .checking(command -> CommandArguments.policyModes(command.policy())),
-            onSnapshot(AdminCommand.RegisterGroup.class, CommandValidator::register)
-                    .checking(CommandArguments::checkRegistration),
             onSnapshot(AdminCommand.Adopt.class, TransitionCommands::adopt),
             onSnapshot(AdminCommand.Release.class, TransitionCommands::release),
             onSnapshot(AdminCommand.DeleteGroup.class, CommandValidator::delete),
-            onSnapshot(AdminCommand.ReserveGroup.class, MoveCommands::reserve)
-                    .checking(CommandArguments::checkReservation),
-            onGroup(AdminCommand.HandOverGroup.class, MoveCommands::handOver)
-                    .checking(command -> CommandArguments.checkName("to", command.to())),
-            onSnapshot(AdminCommand.TakeOverGroup.class, MoveCommands::takeOver),
             onGroup(AdminCommand.SetTrafficClass.class, DnsCommands::setTrafficClass)
                     .checking(command -> CommandArguments.trafficClass(command.trafficClass())),
             onGroup(AdminCommand.RemoveTrafficClass.class, DnsCommands::removeTrafficClass)

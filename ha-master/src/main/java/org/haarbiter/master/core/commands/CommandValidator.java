@@ -9,7 +9,6 @@ import java.util.stream.Stream;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.PolicyPatch;
 import org.haarbiter.common.model.DurationFormat;
-import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.master.core.observed.DefaultPolicies;
@@ -31,7 +30,6 @@ import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.PolicyEntries;
 import org.haarbiter.master.core.state.PromotionPolicy;
 import org.haarbiter.master.core.state.RebuildPolicy;
-import org.haarbiter.master.core.state.RegisteredGroup;
 import org.haarbiter.master.core.state.SitePolicy;
 import org.jspecify.annotations.Nullable;
 
@@ -45,10 +43,7 @@ public final class CommandValidator {
         if (command.reason().isBlank()) {
             return CommandOutcome.rejected("a reason is required (--reason)");
         }
-        boolean allowsUnknownGroup = command instanceof AdminCommand.RegisterGroup
-                || command instanceof AdminCommand.ReserveGroup
-                || (command instanceof AdminCommand.DeleteGroup
-                        && (state.isOwnedElsewhere(group) || state.releasedGroup(group) != null));
+        boolean allowsUnknownGroup = command instanceof AdminCommand.DeleteGroup && state.releasedGroup(group) != null;
         if (!group.isEmpty() && !groups.contains(group) && !allowsUnknownGroup) {
             return CommandOutcome.rejected("no group '" + group + "' (known: " + String.join(", ", groups) + ")");
         }
@@ -63,8 +58,6 @@ public final class CommandValidator {
             String name = scoped.trafficClass().name();
             conflict = DnsNameConflicts.forTrafficClass(state, name, group);
             conflict = conflict == null ? DnsNameConflicts.withEndpointGroup(state, name) : conflict;
-        } else if (command instanceof AdminCommand.RegisterGroup || command instanceof AdminCommand.ReserveGroup) {
-            conflict = DnsNameConflicts.forGroup(state, group);
         }
         return conflict == null ? null : CommandOutcome.rejected(conflict);
     }
@@ -252,37 +245,6 @@ public final class CommandValidator {
                 priorities);
     }
 
-    static CommandOutcome register(GroupSnapshot snapshot, AdminCommand.RegisterGroup command) {
-        String name = snapshot.name();
-        Group group = snapshot.group();
-        if (group != null) {
-            return CommandOutcome.rejected("group '" + name + "' is already adopted, with primary " + group.primary()
-                    + " (" + group.primaryMember().address() + "; 'hactl group set' changes its policy)");
-        }
-        ReplicationProtocol kind = CommandArguments.protocol(command.registration());
-        SortedSet<HostPort> members = CommandArguments.memberAddresses(command.registration());
-        DefaultPolicies defaults = snapshot.settings().policies();
-        PolicyPatch patch = Objects.requireNonNullElse(command.policy(), PolicyPatch.NONE);
-        PolicyResult result = applyPolicyChange(snapshot, kind, defaults.of(kind), patch);
-        Policy policy = result.policy();
-        return policy == null
-                ? CommandOutcome.rejected(result.problem())
-                : CommandOutcome.accepted(
-                        new MemberEntries.GroupRegistered(new RegisteredGroup(
-                                name,
-                                command.registration().engine(),
-                                kind,
-                                policy,
-                                defaults.namesRebuild() || patch.rebuild() != null,
-                                members,
-                                command.actor(),
-                                command.reason(),
-                                snapshot.timestampMillis())),
-                        "group '" + name + "' will be adopted, " + policy.describe(kind) + ", once the agents of "
-                                + RegisteredGroup.describe(members) + " report"
-                                + (snapshot.registered() == null ? "" : " (replaces the earlier registration)"));
-    }
-
     static CommandOutcome delete(GroupSnapshot snapshot, AdminCommand command) {
         String name = snapshot.name();
         Group group = snapshot.group();
@@ -305,20 +267,9 @@ public final class CommandValidator {
                     "the released group '" + name + "' is listed until ten minutes after its last agent stops"
                             + dnsRemoval(released));
         }
-        if (!snapshot.ownerCluster().isEmpty()) {
-            return MoveCommands.delete(snapshot, command);
-        }
-        return snapshot.registered() == null
-                ? CommandOutcome.rejected(
-                        "group '" + name
-                                + "' is not adopted and is listed only because its agents report it; it expires ten minutes after the last agent stops")
-                : CommandOutcome.accepted(
-                        new MemberEntries.GroupDeleted(
-                                name, 0, command.actor(), command.reason(), snapshot.timestampMillis()),
-                        "group '" + name + "' is no longer registered"
-                                + (snapshot.reports().isEmpty()
-                                        ? ""
-                                        : "; it will be adopted based on its agents' reports"));
+        return CommandOutcome.rejected(
+                "group '" + name
+                        + "' is not adopted and is listed only because its agents report it; it expires ten minutes after the last agent stops");
     }
 
     private static String dnsRemoval(Group group) {

@@ -52,10 +52,7 @@ final class FreezePolicy {
                 || command instanceof AdminCommand.RemoveRecords
                 || command instanceof AdminCommand.RemoveEndpoints
                 || command instanceof AdminCommand.Failback
-                || command instanceof AdminCommand.RegisterGroup
-                || command instanceof AdminCommand.DeleteGroup
-                || command instanceof AdminCommand.ReserveGroup
-                || command instanceof AdminCommand.HandOverGroup;
+                || command instanceof AdminCommand.DeleteGroup;
     }
 
     /**

@@ -199,10 +199,6 @@ final class SwitchCommands {
     }
 
     private static CommandOutcome adopt(GroupSnapshot snapshot, AdminCommand.Promote command, ReceivedReport target) {
-        String ownerProblem = AdoptionCheck.foreignOwnerReason(snapshot);
-        if (ownerProblem != null) {
-            return CommandOutcome.rejected(ownerProblem);
-        }
         Verdict.Block unsupported = AdoptionCheck.unsupportedMember(snapshot);
         if (unsupported != null) {
             return CommandOutcome.rejected(unsupported.message());
@@ -275,10 +271,7 @@ final class SwitchCommands {
         }
         Verdict.Fire fire =
                 AdoptionCheck.adopt(snapshot, target, command.acceptDataLoss(), command.actor(), command.reason());
-        String mismatch = AdoptionCheck.registrationMismatch(snapshot);
-        return CommandOutcome.accepted(
-                fire.entry(),
-                fire.message() + (mismatch == null ? "" : ", although it differs from its registration: " + mismatch));
+        return CommandOutcome.accepted(fire.entry(), fire.message());
     }
 
     static CommandOutcome demote(GroupSnapshot snapshot, Group group, AdminCommand.Demote command) {

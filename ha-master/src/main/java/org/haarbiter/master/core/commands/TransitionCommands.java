@@ -139,9 +139,6 @@ public final class TransitionCommands {
 
     private static @Nullable String groupObstacle(GroupSnapshot snapshot, TransitionMembers members) {
         Group group = snapshot.group();
-        if (!snapshot.ownerCluster().isEmpty()) {
-            return AdoptionCheck.foreignOwnerReason(snapshot);
-        }
         if (group == null ? AdoptionCheck.isPaused(snapshot) : snapshot.pause() != null) {
             return "the group is paused ('hactl resume' ends a pause)";
         }

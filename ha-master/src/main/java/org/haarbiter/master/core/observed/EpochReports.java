@@ -31,7 +31,7 @@ public final class EpochReports {
     public static final long MAX_EPOCH = 1L << 53;
 
     /** The highest epoch that counts without a signature. A group that is adopted above it still has epochs left. */
-    public static final long MAX_UNVERIFIED_EPOCH = MAX_EPOCH / 2;
+    private static final long MAX_UNVERIFIED_EPOCH = MAX_EPOCH / 2;
 
     /** How far an unverified epoch can raise that of an adoption above the verified ones: more than any group switches in its life. */
     private static final long MAX_UNVERIFIED_LEAD = 1L << 20;

@@ -5,7 +5,6 @@ import java.util.Objects;
 import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
-import java.util.TreeSet;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
@@ -24,7 +23,6 @@ import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.Pause;
 import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.RebuildPolicy;
-import org.haarbiter.master.core.state.RegisteredGroup;
 import org.haarbiter.master.core.state.SiteState;
 import org.haarbiter.master.core.state.Trigger;
 import org.jspecify.annotations.Nullable;
@@ -139,25 +137,14 @@ public record GroupSnapshot(
                 timestampMillis);
     }
 
-    /** An operator's registration of the group; null if there is none or the group is adopted. */
-    public @Nullable RegisteredGroup registered() {
-        return state.registeredGroup(name);
-    }
-
     /** The reason why a database group cannot have this name; null if it can. */
     public @Nullable String nameConflict() {
         return group == null ? DnsNameConflicts.forGroup(state, name) : null;
     }
 
-    /** The tombstone of a group of this name that was deleted or is owned by another arbiter cluster; null if none. */
+    /** The tombstone of a group of this name that was deleted or released; null if none. */
     public @Nullable GroupTombstone tombstone() {
         return group == null ? state.tombstones().get(name) : null;
-    }
-
-    /** The other arbiter cluster that owns the group; empty if there is none. */
-    public String ownerCluster() {
-        GroupTombstone tombstone = tombstone();
-        return tombstone == null ? "" : tombstone.ownerCluster();
     }
 
     /** True if members in this site are promoted only when there is no other candidate. */
@@ -192,17 +179,10 @@ public record GroupSnapshot(
      * an operator has chosen otherwise: the members of a lost site may return with unacknowledged commits, and would stay out of the group.
      */
     public Policy policyOnAdoption(ReplicationProtocol kind) {
-        RegisteredGroup registered = registered();
-        Policy policy = settings.policies().of(kind);
-        boolean namesRebuild = settings.policies().namesRebuild();
-        if (registered != null && registered.protocol() == kind) {
-            policy = registered.policy();
-            namesRebuild = registered.namesRebuild();
-        }
         return withRebuildDefault(
-                policy,
+                settings.policies().of(kind),
                 kind,
-                namesRebuild,
+                settings.policies().namesRebuild(),
                 reports.values().stream().map(member -> member.report().site()));
     }
 
@@ -229,19 +209,6 @@ public record GroupSnapshot(
         return kind.gtidBased() && policy.survive().coversSite(sites.distinct().count() > 1) && !namesRebuild
                 ? policy.withRebuild(RebuildPolicy.AUTOMATIC)
                 : policy;
-    }
-
-    /** The registered addresses for which no agent currently reports; empty if the group is not registered. */
-    public SortedSet<HostPort> pendingMembers() {
-        RegisteredGroup registered = registered();
-        TreeSet<HostPort> pendingMembers = new TreeSet<>(registered == null ? List.of() : registered.members());
-        for (ReceivedReport lastReport : reports.values()) {
-            if (isFresh(lastReport.report().member())) {
-                pendingMembers.remove(lastReport.report().address());
-            }
-        }
-        unconnected.values().forEach(report -> pendingMembers.remove(report.address()));
-        return pendingMembers;
     }
 
     @Nullable

@@ -1,12 +1,10 @@
 package org.haarbiter.master.core.rules;
 
-import java.util.ArrayList;
 import java.util.List;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import org.haarbiter.common.model.EpochStamp;
-import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.PreparationStatus;
 import org.haarbiter.common.model.Problem;
@@ -27,7 +25,6 @@ import org.haarbiter.master.core.state.OperatorOverrides;
 import org.haarbiter.master.core.state.PendingHooks;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.Policy;
-import org.haarbiter.master.core.state.RegisteredGroup;
 import org.haarbiter.master.core.state.ServingMembers;
 import org.jspecify.annotations.Nullable;
 
@@ -53,8 +50,7 @@ public final class AdoptionCheck {
         if (TransitionEffects.isReleased(snapshot)) {
             return true;
         }
-        return snapshot.ownerCluster().isEmpty()
-                && (snapshot.settings().policies().adoption() == AdoptionMode.MANUAL || isPaused(snapshot))
+        return (snapshot.settings().policies().adoption() == AdoptionMode.MANUAL || isPaused(snapshot))
                 && !snapshot.isAlreadyManaged();
     }
 
@@ -65,18 +61,6 @@ public final class AdoptionCheck {
                         .map(member ->
                                 snapshot.state().sites().get(member.report().site()))
                         .anyMatch(site -> site != null && site.pause() != null);
-    }
-
-    /** The message that blocks adoption if another arbiter cluster owns the group; otherwise null. */
-    public static @Nullable String foreignOwnerReason(GroupSnapshot snapshot) {
-        return snapshot.ownerCluster().isEmpty()
-                ? null
-                : "not adopted: it is managed by cluster " + snapshot.ownerCluster() + " ("
-                        + (snapshot.registered() == null
-                                ? "remove these masters from its agents' settings"
-                                : "to continue its move here: hactl group move " + snapshot.name()
-                                        + " --to CLUSTER --reason ...")
-                        + ")";
     }
 
     /**
@@ -127,35 +111,6 @@ public final class AdoptionCheck {
                         || newest.primary().equals(name)
                 ? null
                 : name + " may have outdated data, because the agents know " + newest.describe();
-    }
-
-    /**
-     * The differences from the group's registration, with the remedy; null if there are none or the group is not
-     * registered.
-     */
-    public static @Nullable String registrationMismatch(GroupSnapshot snapshot) {
-        RegisteredGroup registered = snapshot.registered();
-        if (registered == null) {
-            return null;
-        }
-        List<String> differences = new ArrayList<>();
-        for (ReceivedReport lastReport : snapshot.reports().values()) {
-            MemberReport report = lastReport.report();
-            if (!registered.members().contains(report.address())) {
-                differences.add(report.member() + " is at " + report.address() + ", but the registered addresses are "
-                        + RegisteredGroup.describe(registered.members()) + " (see 'address' in its agent's settings)");
-            }
-            if (!report.engine().equals(registered.engine())) {
-                differences.add(report.member() + " has engine " + report.engine() + ", but the registered engine is "
-                        + registered.engine() + " (see 'group' and 'engine' in its agent's settings)");
-            }
-        }
-        SortedSet<HostPort> pendingMembers = snapshot.pendingMembers();
-        if (!pendingMembers.isEmpty()) {
-            differences.add("no agent reports for the registered servers " + RegisteredGroup.describe(pendingMembers)
-                    + " (start ha-agent on their hosts)");
-        }
-        return differences.isEmpty() ? null : String.join("; ", differences);
     }
 
     /** The ID that the log or the agents already have for the group; 0 if there is none. */

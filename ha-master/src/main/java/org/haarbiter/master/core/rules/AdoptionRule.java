@@ -20,16 +20,12 @@ final class AdoptionRule {
         if (AdoptionCheck.isObserved(snapshot)) {
             return ObservationRule.check(snapshot);
         }
-        String ownerProblem = AdoptionCheck.foreignOwnerReason(snapshot);
-        if (ownerProblem != null) {
-            return new Block(ownerProblem);
-        }
         boolean monitored = snapshot.reports().values().stream()
                 .anyMatch(member -> member.report().checks().sentinelAttached());
         return monitored && !snapshot.isAlreadyManaged()
                 ? new Block(
                         "not adopted: Redis Sentinel monitors the group, and would fail it over too",
                         ObservationRule.remedy(snapshot))
-                : TopologyCheck.checkUnowned(snapshot);
+                : TopologyCheck.checkAutomatic(snapshot);
     }
 }

@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
  */
 public enum Rule {
     ADOPT(
-            "A new group is only observed, and each failover that it would have had is logged. On request, or with adoption set to automatic, it is adopted once every registered member reports, exactly one has no source, all others replicate from it, and no check fails.",
+            "A new group is only observed, and each failover that it would have had is logged. On request, or with adoption set to automatic, it is adopted once exactly one member has no source, all others replicate from it, and no check fails.",
             AdoptionRule::check),
     LOG_OUTDATED(
             "No decisions are made while an agent reports a decision that is missing from the log, or too few agents have reported to rule that out; the group is adopted again once its members prove which is the primary.",

@@ -26,7 +26,6 @@ public final class TopologyCheck {
             TopologyCheck::checkConnected,
             TopologyCheck::checkNoOtherMasters,
             TopologyCheck::checkStampsAuthentic,
-            TopologyCheck::checkRegistration,
             TopologyCheck::checkMemberCount,
             TopologyCheck::checkMembersRunning,
             TopologyCheck::checkSingleRoot,
@@ -64,11 +63,11 @@ public final class TopologyCheck {
                 .toList();
         this.requester = requester;
         this.unprepared = unprepared;
-        this.recovering = requester == null && snapshot.registered() == null && snapshot.isAlreadyManaged();
+        this.recovering = requester == null && snapshot.isAlreadyManaged();
     }
 
-    /** The verdict on an unadopted group, ignoring ownership by another arbiter cluster. */
-    public static Verdict checkUnowned(GroupSnapshot snapshot) {
+    /** The verdict on a group that the masters adopt without a request. */
+    public static Verdict checkAutomatic(GroupSnapshot snapshot) {
         return new TopologyCheck(snapshot, null, false).decide();
     }
 
@@ -120,7 +119,7 @@ public final class TopologyCheck {
                         "not adopted: the agent of " + lastReport.report().member()
                                 + " is managed by other masters, at epoch "
                                 + lastReport.report().acceptedEpoch()
-                                + " (a group that comes from another cluster must be moved: docs/how-to/multi-cluster.md;"
+                                + " (a group that comes from another cluster must be released there: docs/how-to/multi-cluster.md;"
                                 + " if those masters are permanently gone, restart its agents or name the primary)",
                         namePrimaryRemedy());
             }
@@ -138,18 +137,6 @@ public final class TopologyCheck {
                             "Stop every agent that does not belong to the group, and revoke its certificate. If they all belong to it, name the member with the newest data: 'hactl promote "
                                     + snapshot.name() + " MEMBER --reason ...'.",
                             ""));
-        }
-        return null;
-    }
-
-    private @Nullable Block checkRegistration() {
-        String mismatch = AdoptionCheck.registrationMismatch(snapshot);
-        if (mismatch != null) {
-            return new Block(
-                    "not adopted: " + mismatch,
-                    RecoveryAdvice.manualAdoption(snapshot, "", "To adopt the group as it is")
-                            .precededBy(Remedy.run("To stop waiting", "group forget " + snapshot.name())
-                                    .text()));
         }
         return null;
     }

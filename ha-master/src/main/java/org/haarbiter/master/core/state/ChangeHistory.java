@@ -29,7 +29,7 @@ public record ChangeHistory(List<Change> entries, @Nullable Pause freeze) {
     public static final ChangeHistory EMPTY = new ChangeHistory(List.of(), null);
 
     /** After these commands, a group of the same name may be another group. */
-    private static final Set<String> GROUP_ENDING_COMMANDS = Set.of("delete-group", "release", "hand-over-group");
+    private static final Set<String> GROUP_ENDING_COMMANDS = Set.of("delete-group", "release");
 
     public ChangeHistory {
         entries = List.copyOf(entries);

@@ -19,8 +19,6 @@ import org.pcollections.TreePMap;
  *
  * @param formatVersion the active format version, which limits what the log and this state may contain; 0 before the first entry
  * @param groups the adopted groups, by name
- * @param registered the groups that are registered and wait for their agents before adoption, by name; never an adopted
- *     group
  * @param changes the operators' latest changes, and the change freeze
  * @param fleetPause the pause of every group; null if there is none
  * @param sites the sites that operators have paused or evacuated, by name
@@ -41,7 +39,6 @@ import org.pcollections.TreePMap;
 public record ClusterState(
         int formatVersion,
         SortedMap<String, Group> groups,
-        SortedMap<String, RegisteredGroup> registered,
         ChangeHistory changes,
         @Nullable Pause fleetPause,
         SortedMap<String, SiteState> sites,
@@ -62,7 +59,6 @@ public record ClusterState(
 
     public ClusterState {
         groups = persistent(groups);
-        registered = persistent(registered);
         sites = persistent(sites);
         transitions = persistent(transitions);
         records = persistent(records);
@@ -76,7 +72,6 @@ public record ClusterState(
     public static ClusterState empty() {
         return new ClusterState(
                 0,
-                new TreeMap<>(),
                 new TreeMap<>(),
                 ChangeHistory.EMPTY,
                 null,
@@ -108,11 +103,6 @@ public record ClusterState(
                 .filter(group -> group.dns().classes().containsKey(name))
                 .findFirst()
                 .orElse(null);
-    }
-
-    /** The registered group of this name, or null. */
-    public @Nullable RegisteredGroup registeredGroup(String name) {
-        return registered.get(name);
     }
 
     /**
@@ -257,11 +247,10 @@ public record ClusterState(
         return next.build();
     }
 
-    /** The state with this group adopted, and any registration or tombstone of its name removed. */
+    /** The state with this group adopted, and any tombstone of its name removed. */
     ClusterState withAdopted(Group group, AuditEvent event) {
         SortedMap<String, GroupTombstone> newTombstones = persistent(tombstones).minus(group.name());
-        return dropRegistration(group.name())
-                .withTransition(
+        return withTransition(
                         group.name(),
                         Transition.afterAdoption(
                                 transitions.get(group.name()), group, groups.containsKey(group.name()), event))
@@ -276,7 +265,7 @@ public record ClusterState(
         newTombstones.put(
                 group.name(),
                 new GroupTombstone(
-                        group.epoch() + 1, new TreeSet<>(group.dns().classes().keySet()), false, "", null));
+                        group.epoch() + 1, new TreeSet<>(group.dns().classes().keySet()), false, null));
         // A released group keeps its transition, which prevents an automatic adoption.
         ClusterState base = groups.containsKey(group.name()) ? withTransition(group.name(), null) : this;
         return base.withAcknowledged(acknowledged.without(group.name()))
@@ -288,28 +277,10 @@ public record ClusterState(
                         eventsWith(event));
     }
 
-    /**
-     * The state in which another arbiter cluster owns the group, or none if empty. The group's DNS records are left
-     * unchanged.
-     */
-    ClusterState withOwner(String name, String cluster, long epoch, AuditEvent event) {
-        GroupTombstone before = tombstones.get(name);
-        GroupTombstone tombstone = new GroupTombstone(
-                Math.max(epoch + 1, before == null ? 0 : before.epoch()), new TreeSet<>(), true, cluster, null);
-        return withTransition(name, null)
-                .withAcknowledged(acknowledged.without(name))
-                .withTombstones(
-                        persistent(groups).minus(name),
-                        persistent(tombstones).plus(name, tombstone),
-                        Evacuation.withoutGroup(sites, name),
-                        nextDnsIndex(event),
-                        eventsWith(event));
-    }
-
     /** The state in which the group is no longer managed. Its DNS records are left unchanged. */
     ClusterState withReleased(Group group, AuditEvent event) {
         GroupTombstone tombstone = new GroupTombstone(
-                group.epoch() + 1, new TreeSet<>(group.dns().classes().keySet()), true, "", group);
+                group.epoch() + 1, new TreeSet<>(group.dns().classes().keySet()), true, group);
         return withTombstones(
                 persistent(groups).minus(group.name()),
                 persistent(tombstones).plus(group.name(), tombstone),
@@ -318,7 +289,7 @@ public record ClusterState(
                 eventsWith(event));
     }
 
-    /** The epoch at which a group of this name was deleted, released or moved; 0 if there was none. */
+    /** The epoch at which a group of this name was deleted or released; 0 if there was none. */
     public long lastEpochOf(String name) {
         GroupTombstone tombstone = tombstones.get(name);
         return tombstone == null ? 0 : tombstone.epoch();
@@ -355,19 +326,11 @@ public record ClusterState(
                 : transitions;
     }
 
-    /** True if another arbiter cluster owns the group. */
-    public boolean isOwnedElsewhere(String name) {
-        GroupTombstone tombstone = tombstones.get(name);
-        return tombstone != null && !tombstone.ownerCluster().isEmpty();
-    }
-
     /** The state after the records of these deleted groups are gone from every DNS server. */
     ClusterState withDnsRemoved(Iterable<String> names, AuditEvent event) {
         TreeMap<String, GroupTombstone> newTombstones = new TreeMap<>(tombstones);
         names.forEach(name -> newTombstones.computeIfPresent(
-                name,
-                (n, previous) ->
-                        new GroupTombstone(previous.epoch(), new TreeSet<>(), true, previous.ownerCluster(), null)));
+                name, (n, previous) -> new GroupTombstone(previous.epoch(), new TreeSet<>(), true, null)));
         return withTombstones(groups, newTombstones, sites, nextDnsIndex(event), eventsWith(event));
     }
 
@@ -393,23 +356,6 @@ public record ClusterState(
                 .map(Map.Entry::getKey)
                 .findFirst()
                 .orElse(null);
-    }
-
-    ClusterState withRegistered(RegisteredGroup group, AuditEvent event) {
-        Builder next = new Builder(this);
-        next.registered = persistent(registered).plus(group.group(), group);
-        next.recentEvents = eventsWith(event);
-        return next.build();
-    }
-
-    ClusterState withoutRegistered(String group, AuditEvent event) {
-        return dropRegistration(group).withEvent(event);
-    }
-
-    private ClusterState dropRegistration(String name) {
-        Builder next = new Builder(this);
-        next.registered = persistent(registered).minus(name);
-        return next.build();
     }
 
     ClusterState withFormatVersion(int version) {
@@ -534,7 +480,6 @@ public record ClusterState(
     private static final class Builder {
         int formatVersion;
         SortedMap<String, Group> groups;
-        SortedMap<String, RegisteredGroup> registered;
         ChangeHistory changes;
 
         @Nullable
@@ -556,7 +501,6 @@ public record ClusterState(
         Builder(ClusterState original) {
             this.formatVersion = original.formatVersion;
             this.groups = original.groups;
-            this.registered = original.registered;
             this.changes = original.changes;
             this.fleetPause = original.fleetPause;
             this.sites = original.sites;
@@ -577,7 +521,6 @@ public record ClusterState(
             return new ClusterState(
                     formatVersion,
                     groups,
-                    registered,
                     changes,
                     fleetPause,
                     sites,

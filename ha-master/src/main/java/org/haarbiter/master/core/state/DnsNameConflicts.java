@@ -13,7 +13,7 @@ public final class DnsNameConflicts {
         if (classConflict != null) {
             return classConflict;
         }
-        if (state.group(name) != null || state.registeredGroup(name) != null) {
+        if (state.group(name) != null) {
             return "a database group '" + name + "' already exists (choose another name)";
         }
         for (StaticRecords records : state.records().values()) {

@@ -6,14 +6,12 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A group that an operator has deleted or released, or that another arbiter cluster owns. Agents and DNS servers may still know its
+ * A group that an operator has deleted or released. Agents and DNS servers may still know its
  * epochs, so a later group of the same name continues from there. Immutable.
  *
  * @param epoch the epoch of the deletion; higher than any that the group had
  * @param classes the names of its traffic classes, whose DNS records are removed with the group's
  * @param dnsRemoved whether all its records are gone from every DNS server
- * @param ownerCluster the other arbiter cluster that owns the group; empty if there is none. These masters then do not
- *     adopt it, respond to its agents, or manage its DNS records
  * @param released the last state of a group that an operator has released; otherwise null. Its DNS records and Sentinel
  *     responses stay as they were, and are neither updated nor removed
  */
@@ -21,7 +19,6 @@ public record GroupTombstone(
         long epoch,
         SortedSet<String> classes,
         boolean dnsRemoved,
-        String ownerCluster,
         @Nullable Group released) {
     public GroupTombstone {
         classes = Collections.unmodifiableSortedSet(new TreeSet<>(classes));

@@ -34,9 +34,6 @@ public final class Invariants {
             return subject + ": its epoch is " + current.epoch() + ", but a group of that name was deleted at epoch "
                     + tombstone.epoch();
         }
-        if (after.registeredGroup(current.name()) != null) {
-            return subject + " is both adopted and registered";
-        }
         if (!current.members().containsKey(current.primary())) {
             return subject + ": primary " + current.primary() + " is not a member";
         }

@@ -2,7 +2,6 @@ package org.haarbiter.master.core.state;
 
 import static org.haarbiter.master.core.state.Entries.details;
 import static org.haarbiter.master.core.state.Entries.event;
-import static org.haarbiter.master.core.state.Entries.steadyGroup;
 
 import java.time.Instant;
 import java.util.Collections;
@@ -172,49 +171,9 @@ public final class MemberEntries {
     }
 
     /**
-     * An operator has registered a group whose agents have not all reported. Once they have, the group is adopted
-     * automatically with this policy. A new registration replaces the previous one; adoption removes it.
+     * An operator has deleted an adopted or released group.
      *
-     * @param registered the group and its policy
-     */
-    @LogEntry.Kind("group-registered")
-    public record GroupRegistered(RegisteredGroup registered) implements AtAnyEpoch {
-        @Override
-        public String group() {
-            return registered.group();
-        }
-
-        @Override
-        public long timestampMillis() {
-            return registered.timestampMillis();
-        }
-
-        @Override
-        public ClusterState applyTo(ClusterState state, long index) {
-            if (state.group(registered.group()) != null) {
-                return state;
-            }
-            String addresses = RegisteredGroup.describe(registered.members());
-            return state.withRegistered(
-                    registered,
-                    event(
-                            index,
-                            this,
-                            0,
-                            "group-registered",
-                            registered.actor(),
-                            "registered with members " + addresses + " and policy "
-                                    + registered.policy().describe(registered.protocol()) + ": "
-                                    + registered.reason(),
-                            details("engine", registered.engine(), "members", addresses)));
-        }
-    }
-
-    /**
-     * An operator has deleted an adopted group, or removed a registration so that adoption again depends only on the
-     * agents' reports.
-     *
-     * @param epoch the adopted group's epoch; 0 for a group that is only registered
+     * @param epoch the adopted group's epoch; 0 for a released group
      */
     @LogEntry.Kind("group-deleted")
     public record GroupDeleted(String group, long epoch, String actor, String reason, long timestampMillis)
@@ -243,50 +202,7 @@ public final class MemberEntries {
                 return state.withoutGroup(
                         released, event(index, this, 0, "group-deleted", actor, reason, new TreeMap<>()));
             }
-            return state.registeredGroup(group) == null
-                    ? state
-                    : state.withoutRegistered(
-                            group, event(index, this, 0, "group-deleted", actor, reason, new TreeMap<>()));
-        }
-    }
-
-    /**
-     * Another arbiter cluster has become the group's owner, or has ceased to be.
-     *
-     * @param ownerCluster that cluster's name; empty if these masters may adopt the group again
-     * @param epoch the group's highest known epoch. A later adoption continues above it
-     * @param handedOver true if the group was adopted here, at that epoch
-     */
-    @LogEntry.Kind("owner-changed")
-    public record OwnerChanged(
-            String group,
-            String ownerCluster,
-            long epoch,
-            boolean handedOver,
-            String actor,
-            String reason,
-            long timestampMillis)
-            implements AtAnyEpoch {
-        @Override
-        public ClusterState applyTo(ClusterState state, long index) {
-            if (handedOver ? steadyGroup(state, group, epoch) == null : state.group(group) != null) {
-                return state;
-            }
-            String description = ownerCluster.isEmpty()
-                    ? "no longer managed by another cluster"
-                    : (handedOver ? "handed over to cluster " : "managed by cluster ") + ownerCluster;
-            return state.withOwner(
-                    group,
-                    ownerCluster,
-                    epoch,
-                    event(
-                            index,
-                            this,
-                            handedOver ? epoch : 0,
-                            "owner-changed",
-                            actor,
-                            description + ": " + reason,
-                            details("cluster", ownerCluster)));
+            return state;
         }
     }
 

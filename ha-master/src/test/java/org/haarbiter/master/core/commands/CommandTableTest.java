@@ -20,7 +20,6 @@ class CommandTableTest {
             "changes", "[{\"member\":\"x\",\"from\":\"a:1\",\"to\":\"b:1\"}]",
             "settings", "{\"durability\":\"available\"}",
             "policy", "{\"priority\":3}",
-            "registration", "{\"engine\":\"mysql\",\"protocol\":\"mysql\",\"members\":[\"10.0.0.1:3306\"]}",
             "trafficClass", "{\"name\":\"reports\",\"target\":\"replicas\",\"pins\":[],\"fallback\":\"\"}",
             "endpoints",
                     "{\"ttlSeconds\":5,\"mode\":\"all\",\"minHealthy\":0,\"check\":{\"kind\":\"tcp\",\"port\":80,\"path\":\"\","
