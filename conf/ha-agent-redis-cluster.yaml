@@ -16,7 +16,6 @@ timing: {profile: normal}           # the same as the masters'
 engine: redis-cluster               # Redis with 'cluster-enabled yes'
 server:                             # 'socket' and 'tls' are as in ha-agent-redis.yaml
   credentials-file: /etc/ha-arbiter/agent-credentials.yaml          # 'user:' and 'password:', readable by its owner only
-  leases: false                     # true allows an automatic takeover, and needs two settings on the node
 
 tls:                                # mutual TLS with the masters and the agents of the group; docs/how-to/security.md
   certificate: /etc/ha-arbiter/cache-1-a.crt   # must name ha-arbiter://members-eu/agent/cache-1/cache-1-a

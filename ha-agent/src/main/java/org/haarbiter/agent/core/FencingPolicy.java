@@ -180,8 +180,7 @@ final class FencingPolicy {
             return previouslyAdopted && writable;
         }
         // A goal with a lease counts before its first step, so that the watchdog is ready when writes are enabled.
-        boolean leased = goal.role() == TargetRole.PRIMARY || goal.role().isElection();
-        return leased || (writable && goal.role() != TargetRole.OBSERVE);
+        return goal.role() == TargetRole.PRIMARY || (writable && goal.role() != TargetRole.OBSERVE);
     }
 
     /** False if this agent would not fence the server even if it were writable. */
@@ -215,8 +214,6 @@ final class FencingPolicy {
         boolean starting = server.state() == ServerState.STARTING;
         boolean unfenced =
                 !starting && (state.fencedEpoch() != goal.epoch() || (acceptsCommands(server) && server.writable()));
-        // A Redis Cluster replica is not read-only once it is elected, so it is fenced in advance.
-        boolean fenceInAdvance = unfenced && capabilities.protocol().electsPrimary();
         return switch (goal.role()) {
             case PRIMARY ->
                 writable && !lease.allows(goal.epoch(), nowNanos)
@@ -229,7 +226,7 @@ final class FencingPolicy {
                         : null;
             case FENCED -> unfenced ? new Step.Fence(goal.epoch(), goal.reason()) : null;
             case SEALED, REPLICA, ELECT, ELECT_FORCED, TAKE_OVER ->
-                (writable && !starting) || fenceInAdvance
+                writable && !starting
                         ? new Step.Fence(goal.epoch(), "it is not the primary of epoch " + goal.epoch())
                         : null;
             case KILLED ->

@@ -340,7 +340,7 @@ final class Reconciler {
             return nextShardStep(server, goal, nowNanos);
         }
 
-        if (goal != null && !capabilities.protocol().electsPrimary()) {
+        if (goal != null) {
             eviction.update(server, goal, nowNanos);
         }
         Step fence = fencingPolicy.dueFence(server, goal, state, runningStep, nowNanos);
@@ -353,9 +353,6 @@ final class Reconciler {
             }
             fencing = true;
             return fence;
-        }
-        if (capabilities.protocol().electsPrimary()) {
-            return nextShardStep(server, goal, nowNanos);
         }
         if (goal == null
                 || !isIdle()
@@ -404,7 +401,7 @@ final class Reconciler {
         movedDuringStep = false;
     }
 
-    /** The next step, other than a fence, for a server whose cluster elects the primary and repoints the replicas. */
+    /** The next step for a server whose cluster elects the primary and repoints the replicas. */
     private @Nullable Step nextShardStep(Observation server, @Nullable Goal goal, long nowNanos) {
         if (goal == null
                 || !heartbeats.isGoalForCurrentProcess()
@@ -424,14 +421,7 @@ final class Reconciler {
                 server.source() != null && lease.allows(goal.epoch(), nowNanos)
                         ? new Step.Elect(goal.epoch(), goal.role(), Objects.requireNonNull(goal.source()))
                         : null;
-            case PRIMARY ->
-                capabilities.protocol().usesLeases()
-                                && server.source() == null
-                                && state.writableEpoch() != goal.epoch()
-                                && lease.allows(goal.epoch(), nowNanos)
-                        ? new Step.Promote(goal.epoch(), new PromoteRequest(goal.epoch(), "", 0))
-                        : null;
-            case OBSERVE, REPLICA, FENCED, DRAINED, REBUILT -> null;
+            case OBSERVE, PRIMARY, REPLICA, FENCED, DRAINED, REBUILT -> null;
         };
         if (step == null || isBackingOff(step, nowNanos)) {
             return null;

@@ -52,7 +52,6 @@ import org.haarbiter.common.model.SwitchoverRequest;
 import org.haarbiter.common.model.TargetRole;
 import org.haarbiter.common.model.VirtualIpStatus;
 import org.haarbiter.common.model.WatchdogStatus;
-import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.ratelimit.ConnectionLimits;
@@ -208,10 +207,6 @@ public final class AgentNode implements AutoCloseable {
         this.switchoverIdleMillis = Math.max(MIN_SWITCHOVER_IDLE_MILLIS, timing.leaseMillis());
         this.epochFile = new EpochFile(stateDirectory);
         this.storedStamp = epochFile.read();
-        ReplicationProtocol kind = engine.capabilities().protocol();
-        if (kind.electsPrimary()) {
-            epochFile.pinLeases(kind.usesLeases());
-        }
         this.killFile = new KillFile(stateDirectory);
         killFile.load();
         this.lastWrite = new LastWriteFile(stateDirectory, System.currentTimeMillis());

@@ -53,28 +53,6 @@ final class EpochFile {
                 .withSignature(Objects.requireNonNullElse(fields.group(6), ""));
     }
 
-    /**
-     * Records whether a Redis Cluster node uses leases, which must not change while it is adopted. The masters would rely on a fence that no
-     * agent enforces, or would never grant the lease that it waits for.
-     *
-     * @throws IOException if the member was adopted with the other value
-     */
-    void pinLeases(boolean leases) throws IOException {
-        Path marker = file.resolveSibling("uses-leases");
-        if (Files.exists(marker) == leases) {
-            return;
-        }
-        if (Files.exists(file)) {
-            throw new IOException("server.leases is " + leases + ", but the shard was adopted with " + !leases
-                    + ". Start the agent with " + !leases + ", and run 'hactl release' before you change it.");
-        }
-        if (leases) {
-            DurableFiles.replace(marker, "");
-        } else {
-            DurableFiles.delete(marker);
-        }
-    }
-
     /** Writes the stamp and syncs it to disk. */
     void write(EpochStamp stamp) throws IOException {
         store(file, stamp);

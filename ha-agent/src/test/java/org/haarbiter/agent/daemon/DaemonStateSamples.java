@@ -1,7 +1,6 @@
 package org.haarbiter.agent.daemon;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.io.IOException;
 import java.net.InetAddress;
@@ -87,15 +86,6 @@ public final class DaemonStateSamples {
                         Growth.NONE,
                         directory -> new EpochFile(directory).writeRelease(RELEASED),
                         directory -> assertThat(new EpochFile(directory).read()).isEqualTo(RELEASED)),
-                new StateSample(
-                        "uses-leases",
-                        Growth.LINES,
-                        directory -> new EpochFile(directory).pinLeases(true),
-                        directory -> {
-                            EpochFile file = new EpochFile(directory);
-                            file.write(STAMP);
-                            assertThatThrownBy(() -> file.pinLeases(false)).hasMessageContaining("adopted with true");
-                        }),
                 new StateSample(
                         "lease-handover",
                         Growth.NONE,

@@ -1,7 +1,6 @@
 package org.haarbiter.agent.daemon;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.io.IOException;
 import java.nio.file.Path;
@@ -10,20 +9,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class EpochFileTest {
-    @Test
-    void leasesCannotChangeWhileAdopted(@TempDir Path directory) throws IOException {
-        EpochFile file = new EpochFile(directory);
-        EpochStamp adopted = new EpochStamp(1, 1, 1, 1, "a");
-        file.pinLeases(true);
-        file.write(adopted);
-        file.pinLeases(true);
-        assertThatThrownBy(() -> file.pinLeases(false)).hasMessageContaining("was adopted with true");
-
-        file.writeRelease(adopted.releasedAt(2, ""));
-        file.pinLeases(false);
-        file.write(adopted);
-        assertThatThrownBy(() -> file.pinLeases(true)).hasMessageContaining("was adopted with false");
-    }
 
     @Test
     void releaseSurvivesRestartUntilNextAdoption(@TempDir Path directory) throws IOException {

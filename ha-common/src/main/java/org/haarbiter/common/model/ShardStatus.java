@@ -10,8 +10,6 @@ import java.util.List;
  * @param configEpoch the node's configuration epoch. If two nodes claim the same slots, the higher epoch wins
  * @param servesSlots true if the node considers itself a primary, and has slots
  * @param openSlots the slots that the node is importing or migrating
- * @param currentEpoch the highest epoch that the node knows. Its election would use the next one
- * @param automaticFailover true if some node of any shard may start an election that no agent has requested
  * @param primary the shard's primary, which may be this node
  * @param persistent true if the node has an append-only file. Otherwise it restarts empty or with old data
  */
@@ -21,8 +19,6 @@ public record ShardStatus(
         long configEpoch,
         boolean servesSlots,
         OpenSlots openSlots,
-        long currentEpoch,
-        boolean automaticFailover,
         Primary primary,
         boolean persistent) {
 
@@ -61,15 +57,6 @@ public record ShardStatus(
 
     /** A copy with these open slots. */
     public ShardStatus withOpenSlots(OpenSlots slots) {
-        return new ShardStatus(
-                cluster,
-                primaries,
-                configEpoch,
-                servesSlots,
-                slots,
-                currentEpoch,
-                automaticFailover,
-                primary,
-                persistent);
+        return new ShardStatus(cluster, primaries, configEpoch, servesSlots, slots, primary, persistent);
     }
 }

@@ -284,8 +284,6 @@ public final class MessageDecoder {
                 new ShardStatus.OpenSlots(
                         messages("report.shard.migration_peers", message.getMigrationPeersList()),
                         message.getMigrationRuledOut()),
-                nonNegative("report.shard.current_epoch", message.getCurrentEpoch()),
-                message.getAutomaticFailover(),
                 new ShardStatus.Primary(
                         bounded("report.shard.primary_id", message.getPrimaryId(), WireLimits.MAX_NAME),
                         message.getPrimaryFailed(),
@@ -605,12 +603,11 @@ public final class MessageDecoder {
             case PROTOCOL_REDIS -> ReplicationProtocol.REDIS;
             case PROTOCOL_STREAM -> ReplicationProtocol.STREAM;
             case PROTOCOL_REDIS_CLUSTER -> ReplicationProtocol.REDIS_CLUSTER;
-            case PROTOCOL_LEASED_REDIS_CLUSTER -> ReplicationProtocol.LEASED_REDIS_CLUSTER;
             case PROTOCOL_UNSPECIFIED, UNRECOGNIZED ->
                 throw new WireException(
                         "report.protocol",
                         number,
-                        "1 (MySQL GTIDs), 2 (MariaDB GTIDs), 3 (Redis replication offsets), 4 (stream offsets), 65 or 66 (Redis Cluster offsets)");
+                        "1 (MySQL GTIDs), 2 (MariaDB GTIDs), 3 (Redis replication offsets), 4 (stream offsets) or 65 (Redis Cluster offsets)");
         };
     }
 

@@ -315,9 +315,7 @@ public final class MessageEncoder {
                     .setPrimaryId(shard.primary().id())
                     .setPrimaryFailed(shard.primary().failed())
                     .setNodeTimeoutMillis(shard.primary().nodeTimeoutMillis())
-                    .setPersistent(shard.persistent())
-                    .setCurrentEpoch(shard.currentEpoch())
-                    .setAutomaticFailover(shard.automaticFailover()));
+                    .setPersistent(shard.persistent()));
         }
         ClusterNode node = report.node();
         if (node != null) {
@@ -587,7 +585,6 @@ public final class MessageEncoder {
             case REDIS -> ProtocolMessage.PROTOCOL_REDIS;
             case STREAM -> ProtocolMessage.PROTOCOL_STREAM;
             case REDIS_CLUSTER -> ProtocolMessage.PROTOCOL_REDIS_CLUSTER;
-            case LEASED_REDIS_CLUSTER -> ProtocolMessage.PROTOCOL_LEASED_REDIS_CLUSTER;
         };
     }
 

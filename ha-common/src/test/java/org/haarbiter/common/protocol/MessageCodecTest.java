@@ -160,7 +160,7 @@ class MessageCodecTest {
         assertRejected(s -> s.setStateValue(17), "report.state: 17 (must be 0 to 5)");
         assertRejected(
                 s -> s.setProtocolValue(0),
-                "report.protocol: 0 (must be 1 (MySQL GTIDs), 2 (MariaDB GTIDs), 3 (Redis replication offsets), 4 (stream offsets), 65 or 66 (Redis Cluster offsets))");
+                "report.protocol: 0 (must be 1 (MySQL GTIDs), 2 (MariaDB GTIDs), 3 (Redis replication offsets), 4 (stream offsets) or 65 (Redis Cluster offsets))");
         assertRejected(
                 s -> asCluster(s).setNode(ClusterNodeMessage.newBuilder().setTerm(1)),
                 "report.node.name: empty (must be 1 to 255 characters)");

@@ -88,8 +88,6 @@ public final class RandomMessages {
                                         new ShardStatus.OpenSlots(
                                                 random.nextBoolean() ? List.of(text(40)) : List.of(),
                                                 random.nextBoolean()),
-                                        random.nextInt(100),
-                                        random.nextBoolean(),
                                         new ShardStatus.Primary(text(40), random.nextBoolean(), random.nextInt(60_000)),
                                         random.nextBoolean())
                                 : null,
@@ -282,7 +280,7 @@ public final class RandomMessages {
                 switch (kind) {
                     case MYSQL -> "3e11fa47-71ca-11e1-9e33-c80aa9429562:1-" + last;
                     case MARIADB -> "0-1-" + last + ",5-2-" + last;
-                    case REDIS, REDIS_CLUSTER, LEASED_REDIS_CLUSTER -> "b7e2:" + 2 * last + ",a5f0:" + last;
+                    case REDIS, REDIS_CLUSTER -> "b7e2:" + 2 * last + ",a5f0:" + last;
                     case STREAM -> "orders-0:" + last + ",orders-1:" + 2 * last;
                 };
         };

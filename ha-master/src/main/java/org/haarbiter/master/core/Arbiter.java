@@ -13,7 +13,6 @@ import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerChange.Purpose;
-import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.master.core.commands.AddressCommands;
 import org.haarbiter.master.core.commands.CommandTable;
 import org.haarbiter.master.core.commands.CommandValidator;
@@ -175,15 +174,11 @@ public final class Arbiter {
                 ? tracker.recordHeartbeat(state, heartbeat, arrivedNanos, liveness.listeningSinceNanos())
                 : Problem.warning(
                                 ProblemCode.ENGINE_MISMATCH,
-                                "The member's engine is " + describeEngine(report.engine(), report.protocol())
+                                "The member's engine is " + report.engine()
                                         + ", but that of group " + group.name() + " is "
-                                        + describeEngine(group.engine(), group.protocol()) + ".",
+                                        + group.engine() + ".",
                                 "Correct 'group' or 'engine' in its agent's settings.")
                         .withSubject(report.member());
-    }
-
-    private static String describeEngine(String engine, ReplicationProtocol kind) {
-        return kind.electsPrimary() ? engine + " (server.leases: " + kind.usesLeases() + ")" : engine;
     }
 
     /**
@@ -655,9 +650,7 @@ public final class Arbiter {
     /** The full goal of a member; null if the member has not reported or its goal cannot be determined yet. */
     public @Nullable Goal goal(String group, String member) {
         GroupTracker tracker = trackers.get(group);
-        return tracker == null
-                ? null
-                : errorIsolation.runIsolated(group, () -> tracker.goal(state, member, term()));
+        return tracker == null ? null : errorIsolation.runIsolated(group, () -> tracker.goal(state, member, term()));
     }
 
     /** The goal of a {@linkplain org.haarbiter.common.model.HeartbeatResponse#advisory response} that is not enforced; null for none. */

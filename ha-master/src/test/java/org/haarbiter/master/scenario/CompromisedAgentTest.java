@@ -18,12 +18,13 @@ import org.haarbiter.master.core.HeartbeatResponder;
 import org.haarbiter.master.core.enrollment.Enrollments;
 import org.haarbiter.master.core.observed.PeerLivenessReport.MemberName;
 import org.haarbiter.master.core.observed.RuleSettings;
+import org.haarbiter.master.core.rules.ShardRules;
 import org.haarbiter.master.core.state.EnrollmentEntries;
 import org.haarbiter.master.core.state.LogEntry;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.MemberEntries;
 import org.haarbiter.master.core.state.MembershipStatus;
-import org.haarbiter.master.core.state.Phase;
+import org.haarbiter.master.core.state.SwitchEntries;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -99,12 +100,12 @@ class CompromisedAgentTest extends TenGroupFixture {
     @Test
     void replicaCannotBlockElectionsInAnotherRedisCluster() {
         for (String group : List.of("cache", "other")) {
-            adopt(group, "north", "redis-cluster", ReplicationProtocol.LEASED_REDIS_CLUSTER);
+            adopt(group, "north", "redis-cluster", ReplicationProtocol.REDIS_CLUSTER);
             for (String member : List.of("a", "b", "c")) {
                 ScenarioAgent node = agent(new MemberName(group, member));
-                node.set(LINE, "engine", "redis-cluster-leases");
+                node.set(LINE, "engine", "redis-cluster");
                 node.set(LINE, "received", "a1:100");
-                node.set(LINE, "primaries", "1");
+                node.set(LINE, "primaries", "3");
                 node.set(LINE, "redis-cluster", group);
                 node.set(LINE, "source", member.equals("a") ? "none" : "a");
             }
@@ -112,22 +113,12 @@ class CompromisedAgentTest extends TenGroupFixture {
         advance(3_000);
         ScenarioAgent attacker = agent(new MemberName("other", "c"));
         attacker.set(LINE, "redis-cluster", "cache");
-        attacker.set(LINE, "config-epoch", "1000");
-        agent(new MemberName("cache", "a")).killServer();
+        // A shard in a drill counts as a missing vote in its Redis Cluster.
+        apply(new SwitchEntries.DrillStarted("other", 1, "test", "test", nowMillis));
+        arbiter.recordHeartbeat(attacker.heartbeat(), nanos() + 1);
 
-        for (int i = 0;
-                i < 30 && !(Objects.requireNonNull(state.group("cache")).phase() instanceof Phase.Electing);
-                i++) {
-            nowMillis += STEP_MILLIS;
-            deliverHeartbeats();
-            attacker.set(LINE, "source", "none");
-            arbiter.recordHeartbeat(attacker.heartbeat(), nanos() + 1);
-            evaluate();
-        }
-
-        assertThat(Objects.requireNonNull(state.group("cache")).phase())
-                .as("%s", arbiter.explain("cache", nanos(), nowMillis))
-                .isInstanceOf(Phase.Electing.class);
+        assertThat(ShardRules.drillBlocker(arbiter.snapshot("cache", nanos() + 1, nowMillis)))
+                .isNull();
     }
 
     @Test

@@ -132,9 +132,6 @@ final class ScenarioAgent {
     private long electedTerm;
     long configEpoch;
 
-    /** The highest epoch of the Redis Cluster that the node knows, if that is above its own. */
-    long currentEpoch;
-
     /** The node ID of the other side of an open slot; null if none is open. */
     @Nullable
     String migrationPeer;
@@ -209,13 +206,6 @@ final class ScenarioAgent {
         agent.receiving = source != null;
         agent.writable = source == null;
         return agent;
-    }
-
-    /** Makes a Redis Cluster node one with leases, whose shard has this configuration epoch. */
-    void useLeases(long shardEpoch, long clusterEpoch) {
-        kind = ReplicationProtocol.LEASED_REDIS_CLUSTER;
-        configEpoch = shardEpoch;
-        currentEpoch = clusterEpoch;
     }
 
     static HostPort address(String member) {
@@ -301,12 +291,10 @@ final class ScenarioAgent {
                     case "mariadb" -> ReplicationProtocol.MARIADB;
                     case "redis" -> ReplicationProtocol.REDIS;
                     case "redis-cluster" -> ReplicationProtocol.REDIS_CLUSTER;
-                    case "redis-cluster-leases" -> ReplicationProtocol.LEASED_REDIS_CLUSTER;
                     case "elasticsearch" -> ReplicationProtocol.STREAM;
                     default ->
-                        throw line.error(
-                                "engine is '" + value
-                                        + "' (must be mysql, mariadb, redis, redis-cluster, redis-cluster-leases or elasticsearch)");
+                        throw line.error("engine is '" + value
+                                + "' (must be mysql, mariadb, redis, redis-cluster or elasticsearch)");
                 };
             case "address" -> host = value;
             case "writable" -> writable = line.yesOrNo(value, setting);
@@ -486,8 +474,8 @@ final class ScenarioAgent {
                 receiving = false;
             }
             case ELECT, ELECT_FORCED, TAKE_OVER -> {
-                configEpoch = Math.max(goal.epoch(), currentEpoch + 1);
-                writable = !kind.usesLeases();
+                configEpoch = goal.epoch();
+                writable = true;
                 source = null;
                 receiving = false;
             }
@@ -537,7 +525,7 @@ final class ScenarioAgent {
                                     case MYSQL -> "mysql";
                                     case MARIADB -> "mariadb";
                                     case REDIS -> "redis";
-                                    case REDIS_CLUSTER, LEASED_REDIS_CLUSTER -> "redis-cluster";
+                                    case REDIS_CLUSTER -> "redis-cluster";
                                     case STREAM -> "elasticsearch";
                                 },
                                 kind,
@@ -556,8 +544,6 @@ final class ScenarioAgent {
                                                 configEpoch,
                                                 source == null,
                                                 openSlots(),
-                                                Math.max(configEpoch, currentEpoch),
-                                                kind == ReplicationProtocol.REDIS_CLUSTER,
                                                 new ShardStatus.Primary(
                                                         group + "/" + (source == null ? host : source.host()),
                                                         primaryFailed,

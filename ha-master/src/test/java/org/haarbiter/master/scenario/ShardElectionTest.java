@@ -8,7 +8,6 @@ import java.util.Objects;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import org.haarbiter.common.scenario.ScenarioLine;
-import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.observed.PeerLivenessReport.MemberName;
 import org.haarbiter.master.core.rules.MasterPlacement;
 import org.haarbiter.master.core.rules.Rule;
@@ -22,7 +21,6 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /** Two shards of one Redis Cluster, among the fixture's other groups. */
 @Tag("ci")
@@ -31,16 +29,6 @@ class ShardElectionTest extends TenGroupFixture {
 
     private void startShards(int primaries) {
         addShards(primaries);
-        advance(15_000);
-    }
-
-    /** The shards have the configuration epochs 1 and 2. */
-    private void startShardsWithLeases(int primaries) {
-        addShards(primaries);
-        for (int i = 0; i < SHARDS.size(); i++) {
-            agent(new MemberName(SHARDS.get(i), "a")).useLeases(i + 1, 2);
-            agent(new MemberName(SHARDS.get(i), "b")).useLeases(i + 1, 2);
-        }
         advance(15_000);
     }
 
@@ -59,16 +47,12 @@ class ShardElectionTest extends TenGroupFixture {
 
     /** The primary of s1 is in the north, and all other nodes of s1 and s2 are in the south. */
     @ParameterizedTest
-    @CsvSource({"3, false, FAILS_OVER, UNAFFECTED", "2, false, STOPS, STOPS", "2, true, FAILS_OVER, UNAFFECTED"})
-    void forecastNeedsMajorityOfPrimariesOrTakeover(int primaries, boolean leases, Outcome first, Outcome second) {
+    @CsvSource({"3, FAILS_OVER, UNAFFECTED", "2, STOPS, STOPS"})
+    void forecastNeedsMajorityOfPrimaries(int primaries, Outcome first, Outcome second) {
         addShards(primaries);
         moveSouth("s1", "b");
         moveSouth("s2", "a");
         moveSouth("s2", "b");
-        for (int i = 0; leases && i < SHARDS.size(); i++) {
-            agent(new MemberName(SHARDS.get(i), "a")).useLeases(i + 1, 2);
-            agent(new MemberName(SHARDS.get(i), "b")).useLeases(i + 1, 2);
-        }
         advance(15_000);
         MasterPlacement masters = new MasterPlacement(new TreeMap<>(Map.of("m1", "west")), new TreeSet<>());
 
@@ -80,54 +64,6 @@ class ShardElectionTest extends TenGroupFixture {
 
     private void moveSouth(String shard, String member) {
         agent(new MemberName(shard, member)).set(new ScenarioLine("", 1, List.of("heartbeat")), "site", "south");
-    }
-
-    @Test
-    void takeoverNeedsLeasesInEveryShard() {
-        startShardsWithLeases(3);
-        SHARDS.forEach(shard -> agent(new MemberName(shard, "a")).killServer());
-        advance(3_000);
-        assertThat(electionVerdict("s1")).contains("only 2 of the 3 shards are known to be adopted with leases");
-    }
-
-    @Test
-    void candidateMustKnowTheNewestEpoch() {
-        startShardsWithLeases(3);
-        agent(new MemberName("s2", "a")).configEpoch = 7;
-        agent(new MemberName("s1", "a")).killServer();
-        advance(3_000);
-        assertThat(electionVerdict("s1"))
-                .contains("b knows only the configuration epoch 2 of its Redis Cluster, which has reached 7");
-
-        agent(new MemberName("s1", "b")).currentEpoch = 7;
-        advance(3_000);
-        assertThat(Objects.requireNonNull(state.group("s1")).primary()).isEqualTo("b");
-    }
-
-    @Test
-    void noElectionStartsWhileTwoShardsHaveTheSameEpoch() {
-        startShardsWithLeases(3);
-        agent(new MemberName("s1", "a")).configEpoch = 2;
-        agent(new MemberName("s1", "a")).killServer();
-        advance(3_000);
-        assertThat(electionVerdict("s1")).contains("both have the configuration epoch 2");
-    }
-
-    @Test
-    void lostCandidateBlocksTheElectionsOfOtherShards() {
-        startShardsWithLeases(5);
-        agent(new MemberName("s2", "a")).killServer();
-        for (int pass = 0;
-                pass < 50 && !(Objects.requireNonNull(state.group("s2")).phase() instanceof Phase.Electing);
-                pass++) {
-            advance(STEP_MILLIS);
-        }
-        reachable = member -> !member.equals(new MemberName("s2", "b"));
-        advance(6_000);
-
-        agent(new MemberName("s1", "a")).killServer();
-        advance(3_000);
-        assertThat(electionVerdict("s1")).contains("the outcome of the election of b in group 's2' is unknown");
     }
 
     @Test
@@ -151,14 +87,9 @@ class ShardElectionTest extends TenGroupFixture {
         return Objects.requireNonNull(state.group(name));
     }
 
-    @ParameterizedTest
-    @ValueSource(booleans = {false, true})
-    void electionWaitsForTheOtherSideOfAMigrationThatBeganAfterTheLastProbe(boolean leases) {
-        if (leases) {
-            startShardsWithLeases(3);
-        } else {
-            startShards(3);
-        }
+    @Test
+    void electionWaitsForTheOtherSideOfAMigrationThatBeganAfterTheLastProbe() {
+        startShards(3);
         agent(new MemberName("s1", "a")).slotsSettled = false;
         agent(new MemberName("s1", "a")).killServer();
         reachable = member -> !member.equals(new MemberName("s2", "a"));
@@ -234,23 +165,6 @@ class ShardElectionTest extends TenGroupFixture {
 
         advance(1_500);
 
-        assertThat(group("s1").primary()).isEqualTo("b");
-    }
-
-    @Test
-    void newLeaderLearnsOfTheMigrationOfALostHostFromItsPeer() {
-        startShardsWithLeases(3);
-        agent(new MemberName("s2", "a")).migrationPeer = "s1/a";
-        reachable = member -> !member.equals(new MemberName("s1", "a"));
-        agent(new MemberName("s1", "b")).loseSource();
-        arbiter = new Arbiter(settings, MASTERS, nanos());
-        arbiter.onApplied(state, nanos());
-        arbiter.onLeaderStarted(2, nanos());
-
-        advance(7_000);
-        assertThat(electionVerdict("s1")).contains("takes part in a slot migration");
-
-        advance(2 * ScenarioAgent.NODE_TIMEOUT_MILLIS);
         assertThat(group("s1").primary()).isEqualTo("b");
     }
 

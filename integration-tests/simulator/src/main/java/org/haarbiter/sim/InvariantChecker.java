@@ -65,7 +65,7 @@ final class InvariantChecker {
     static final String WRITE_ERASED = "19 an automatic rebuild erases no acknowledged write";
     static final String NEEDLESS_RESTART = "21 waiting commits cost only a replaced primary a restart";
     static final String PAUSE_LOSES = "25 a short pause loses no write";
-    static final String NOT_MOST_ADVANCED = "28 a failover keeps what a sealed replica has";
+    static final String NOT_MOST_ADVANCED = "22 a failover keeps what a sealed replica has";
     static final String REBUILDS_LIMITED = "20 concurrent rebuilds are limited";
 
     private static final long REPLICA_WAIT_NANOS = 9_900_000_000L;

@@ -16,9 +16,7 @@ enum SeedRange {
     SCRIPTED(900_000_001),
     /** Its other scripts. */
     MORE_SCRIPTS(950_000_001),
-    /** {@link ShardSimulation} with leases. */
-    LEASED_REDIS_CLUSTER(1_000_000_001),
-    /** {@link ShardSimulation} without leases. */
+    /** {@link ShardSimulation}. */
     REDIS_CLUSTER(1_100_000_001),
     /** {@link StreamSimulation}. */
     ELASTICSEARCH(1_200_000_001),

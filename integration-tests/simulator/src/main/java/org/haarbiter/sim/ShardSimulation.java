@@ -11,14 +11,12 @@ import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Phase;
 
 /**
- * Simulates a Redis Cluster. With leases, the site with most primaries is first cut off, and the others must take over. Random partitions,
- * crashes and switchovers follow, some right after an election. Then every shard must recover, and the log must name its primary.
- * Last, a primary restarts during a slot migration.
+ * Simulates a Redis Cluster. Random partitions, crashes and switchovers occur, some right after an election. Then every
+ * shard must recover, and the log must name its primary. Last, a primary restarts during a slot migration.
  */
 final class ShardSimulation {
-    static final String STALE_CLAIM = "22 a replaced Redis Cluster primary never regains its slots";
 
-    static final String INTERFERENCE = "23 without leases, only an exited Redis Cluster primary is replaced by force";
+    static final String INTERFERENCE = "23 only an exited Redis Cluster primary is replaced by force";
 
     static final String RESHARDING =
             "27 a Redis Cluster primary with an open slot is not replaced before the node timeout";
@@ -27,7 +25,6 @@ final class ShardSimulation {
     private static final int FAULTS = 12;
 
     final World world;
-    final boolean leases;
     final List<SimClusterNode> nodes = new ArrayList<>();
     private final TreeMap<String, SimClusterAgent> agents = new TreeMap<>();
     private final TreeSet<String> writtenShards = new TreeSet<>();
@@ -37,7 +34,6 @@ final class ShardSimulation {
 
     ShardSimulation(World world, SeededRandom random) {
         this.world = world;
-        this.leases = world.config.kind().usesLeases();
         this.random = random;
         this.shards = 3 + random.nextInt(3);
         int replicas = 1 + random.nextInt(2);
@@ -72,13 +68,6 @@ final class ShardSimulation {
         write();
         awaitWrites("after the adoption");
         world.runFor(2 * SECOND);
-
-        if (leases) {
-            world.partition(host -> "s1".equals(world.sites.get(host)));
-            world.runFor(2 * SECOND);
-            awaitWrites("after the site with most primaries was cut off");
-            world.network.heal();
-        }
 
         injecting = true;
         for (int i = 0; i < FAULTS; i++) {
@@ -159,7 +148,7 @@ final class ShardSimulation {
     }
 
     /** Kills a node, which its service manager restarts. */
-    void kill(SimClusterNode node) {
+    private void kill(SimClusterNode node) {
         if (node.isUp()) {
             world.eventQueue.log("node " + node.name + " is killed");
             node.markExited();
@@ -178,19 +167,7 @@ final class ShardSimulation {
         }
     }
 
-    /** Checks that the logged primary loses its slots only to the logged candidate. It would discard its acknowledged writes. */
-    void onDemoted(SimClusterNode node, SimClusterNode claimant) {
-        Group group = world.invariants.latestState().group(node.shard);
-        if (leases
-                && group != null
-                && group.primary().equals(node.name)
-                && !(group.phase() instanceof Phase.Electing electing
-                        && electing.candidate().equals(claimant.name))) {
-            throw world.invariants.violation(STALE_CLAIM, node.name + " has lost its slots to " + claimant.name);
-        }
-    }
-
-    /** Checks that an agent without leases overrules Redis Cluster only for a primary whose logged process has exited. */
+    /** Checks that an agent overrules Redis Cluster only for a primary whose logged process has exited. */
     void onElectionRequested(SimClusterNode candidate, TargetRole role) {
         Group group = Objects.requireNonNull(world.invariants.latestState().group(candidate.shard));
         SimClusterNode primary = agent(group.primary()).node;
@@ -198,15 +175,14 @@ final class ShardSimulation {
             throw world.invariants.violation(RESHARDING, candidate.name + " is told to replace " + primary.name);
         }
         boolean running = primary.isUp() && primary.instance().equals(group.primaryInstance());
-        if (!leases
-                && (role == TargetRole.TAKE_OVER
-                        || (role == TargetRole.ELECT_FORCED && running && primary == candidate.primary()))) {
+        if (role == TargetRole.TAKE_OVER
+                || (role == TargetRole.ELECT_FORCED && running && primary == candidate.primary())) {
             throw world.invariants.violation(
                     INTERFERENCE, candidate.name + " is told to " + role + " although " + primary.name + " is running");
         }
     }
 
-    /** Clients write to every node. With leases, only the logged primary may acknowledge, and not once its successor's election has begun. */
+    /** Clients write to every node. Only the writes of the logged primary count as progress. */
     private void write() {
         world.eventQueue.schedule(random.millis(10, 40), this::write);
         for (SimClusterNode node : nodes) {
@@ -215,9 +191,6 @@ final class ShardSimulation {
             }
             Group group = world.invariants.latestState().group(node.shard);
             if (group == null || !group.primary().equals(node.name) || group.phase() instanceof Phase.Electing) {
-                if (leases) {
-                    throw world.invariants.violation("1 single writer", node.name + " accepts writes but was replaced");
-                }
                 continue;
             }
             world.ackedWrites++;

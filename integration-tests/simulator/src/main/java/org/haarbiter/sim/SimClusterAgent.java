@@ -11,7 +11,6 @@ final class SimClusterAgent extends SimPollingAgent {
     final SimClusterNode node;
     private final ShardSimulation simulation;
     private long requestedEpoch;
-    private long requestedNanos;
 
     SimClusterAgent(SimClusterNode node, ShardSimulation simulation, SeededRandom random) {
         super(
@@ -40,28 +39,16 @@ final class SimClusterAgent extends SimPollingAgent {
     @Override
     @Nullable
     String execute(Step step) {
-        if (step instanceof Step.Seal) {
-            return null;
-        }
-        if (!hasLease(step)) {
-            return "the lease has expired";
-        }
-        boolean retry = simulation.leases && clock() - requestedNanos > SimClusterNode.ELECTION_NANOS;
-        if (step instanceof Step.Promote) {
-            node.fenced = false;
-        } else if (step instanceof Step.Elect elect
+        if (step instanceof Step.Elect elect
                 && !node.isPrimary()
-                && (requestedEpoch != step.epoch() || retry || elect.role() == TargetRole.TAKE_OVER)) {
+                && (requestedEpoch != step.epoch() || elect.role() == TargetRole.TAKE_OVER)) {
             if (!elect.primary().equals(node.probe().source())) {
                 return "the server replicates from another node";
             }
-            if (!simulation.leases
-                    && elect.role() == TargetRole.ELECT_FORCED
-                    && node.probe().receiving()) {
+            if (elect.role() == TargetRole.ELECT_FORCED && node.probe().receiving()) {
                 return "the server is still connected to its primary";
             }
             requestedEpoch = step.epoch();
-            requestedNanos = clock();
             simulation.onElectionRequested(node, elect.role());
             node.failover(elect.role());
         }
@@ -70,13 +57,6 @@ final class SimClusterAgent extends SimPollingAgent {
 
     @Override
     void fenceOrKill() {
-        if (!simulation.leases) {
-            throw world.invariants.violation(ShardSimulation.INTERFERENCE, member + " is fenced");
-        }
-        if (!node.isFrozen()) {
-            node.fenced = true;
-        } else if (!node.fenced) {
-            simulation.kill(node);
-        }
+        throw world.invariants.violation(ShardSimulation.INTERFERENCE, member + " is fenced");
     }
 }

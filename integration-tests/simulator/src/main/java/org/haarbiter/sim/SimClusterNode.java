@@ -15,12 +15,12 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A Redis Cluster node: its epochs, votes, and the rules for conflicting claims from the Redis Cluster specification. Epochs and roles
- * survive a restart. A primary that is cut off never stops writing unless it is fenced, which is the worst case.
+ * survive a restart. A primary that is cut off never stops writing, which is the worst case.
  *
- * <p>With leases it has {@code cluster-replica-no-failover yes}, and starts fenced. Without, a replica asks for votes after the node timeout.
+ * <p>A replica asks for votes after the node timeout.
  */
 final class SimClusterNode extends SimProcess {
-    static final long ELECTION_NANOS = ShardStatus.ELECTION_TIMEOUT_MILLIS * 1_000_000;
+    private static final long ELECTION_NANOS = ShardStatus.ELECTION_TIMEOUT_MILLIS * 1_000_000;
 
     private static final long NODE_TIMEOUT_NANOS = 3_000_000_000L;
 
@@ -29,7 +29,6 @@ final class SimClusterNode extends SimProcess {
 
     final String shard;
     final HostPort address;
-    boolean fenced;
 
     /** The other side of an open slot, which survives a restart; null if none is open. */
     @Nullable
@@ -73,7 +72,6 @@ final class SimClusterNode extends SimProcess {
     void start() {
         markStarted();
         starts++;
-        fenced = simulation.leases;
         electionEpoch = 0;
         startNanos = eventQueue.now();
         gossip();
@@ -103,8 +101,7 @@ final class SimClusterNode extends SimProcess {
     private void gossip() {
         broadcast();
         long now = eventQueue.now();
-        if (!simulation.leases
-                && !isPrimary()
+        if (!isPrimary()
                 && now - Math.max(lastContactNanos, startNanos) > NODE_TIMEOUT_NANOS
                 && now > electionEndNanos) {
             simulation.world.count("automatic-election");
@@ -149,9 +146,6 @@ final class SimClusterNode extends SimProcess {
         }
         if (claimant.shard.equals(shard)) {
             electionEpoch = 0;
-            if (isPrimary()) {
-                simulation.onDemoted(this, claimant);
-            }
         }
         claims.put(claimant.shard, claim);
     }
@@ -162,10 +156,7 @@ final class SimClusterNode extends SimProcess {
         if (primary == this) {
             return;
         }
-        if (role == TargetRole.TAKE_OVER) {
-            simulation.world.count("takeover");
-            promote(++currentEpoch, "a takeover");
-        } else if (role == TargetRole.ELECT_FORCED) {
+        if (role == TargetRole.ELECT_FORCED) {
             requestVotes();
         } else {
             send(primary, () -> primary.send(this, this::requestVotes));
@@ -201,15 +192,15 @@ final class SimClusterNode extends SimProcess {
                 && votes.add(voter)
                 && votes.size() > claims.size() / 2) {
             simulation.world.count("election-won");
-            promote(epoch, "an election");
+            promote(epoch);
         }
     }
 
-    private void promote(long epoch, String cause) {
+    private void promote(long epoch) {
         electionEpoch = 0;
         earlierHistories = "," + Long.toHexString(history) + ":" + offset;
         history = random.next() >>> 16;
-        claim(epoch, cause);
+        claim(epoch, "an election");
         simulation.onElected(this);
         if (isUp()) {
             broadcast();
@@ -226,7 +217,7 @@ final class SimClusterNode extends SimProcess {
         if (!isUp() || isFrozen() || !isPrimary()) {
             return false;
         }
-        offset += fenced ? 0 : 1;
+        offset++;
         long sentHistory = history;
         long sentOffset = offset;
         String sentEarlier = earlierHistories;
@@ -235,7 +226,7 @@ final class SimClusterNode extends SimProcess {
                 send(replica, () -> replica.onReplication(this, sentHistory, sentOffset, sentEarlier));
             }
         }
-        return !fenced;
+        return true;
     }
 
     private void onReplication(SimClusterNode source, long newHistory, long newOffset, String newEarlier) {
@@ -259,15 +250,13 @@ final class SimClusterNode extends SimProcess {
                 ownClaim().epoch(),
                 isPrimary(),
                 new ShardStatus.OpenSlots(migrationPeer == null ? List.of() : List.of(migrationPeer.name), false),
-                currentEpoch,
-                !simulation.leases,
                 new ShardStatus.Primary(
                         primary.name,
                         !isPrimary() && eventQueue.now() - lastContactNanos > NODE_TIMEOUT_NANOS,
                         NODE_TIMEOUT_NANOS / 1_000_000),
                 true);
         return new Observation(
-                new ServerStatus(ServerState.RUNNING, "", instance(), name, "7.0.15", isPrimary() && !fenced, status),
+                new ServerStatus(ServerState.RUNNING, "", instance(), name, "7.0.15", isPrimary(), status),
                 new ReplicationStatus(
                         isPrimary() ? null : primary.address,
                         linkUp,

@@ -79,7 +79,7 @@ abstract class SimPollingAgent extends SimAgentProcess {
     }
 
     final boolean hasLease(Step step) {
-        return !capabilities.protocol().usesLeases() || core().hasLease(step.epoch(), clock());
+        return core().hasLease(step.epoch(), clock());
     }
 
     private AgentCore core() {

@@ -135,12 +135,11 @@ public final class Simulation {
                 World world = new World(LyingAgentSimulation.config(random), random.split("world"), keepTrace);
                 yield run(seed, world, keepTrace, new LyingAgentSimulation(world, random)::run);
             }
-            case LEASED_REDIS_CLUSTER, REDIS_CLUSTER -> {
-                ReplicationProtocol kind = range == SeedRange.REDIS_CLUSTER
-                        ? ReplicationProtocol.REDIS_CLUSTER
-                        : ReplicationProtocol.LEASED_REDIS_CLUSTER;
-                World world =
-                        new World(World.Config.mastersOnly(kind, Policy.AVAILABLE), random.split("world"), keepTrace);
+            case REDIS_CLUSTER -> {
+                World world = new World(
+                        World.Config.mastersOnly(ReplicationProtocol.REDIS_CLUSTER, Policy.AVAILABLE),
+                        random.split("world"),
+                        keepTrace);
                 yield run(seed, world, keepTrace, new ShardSimulation(world, random)::run);
             }
             case ELASTICSEARCH -> {

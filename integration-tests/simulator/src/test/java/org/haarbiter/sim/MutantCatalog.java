@@ -188,7 +188,7 @@ final class MutantCatalog {
                     "NeededThreads.NONE));"),
             mutant(
                     SeedRange.REDIS_CLUSTER,
-                    "a Redis Cluster node without leases is fenced",
+                    "a Redis Cluster node is fenced",
                     ShardSimulation.INTERFERENCE,
                     agent("Reconciler"),
                     "if (!capabilities.protocol().usesLeases()) {",
@@ -262,35 +262,12 @@ final class MutantCatalog {
                     "case REBUILD_INTERRUPTED, TRUNCATION_UNVERIFIED -> true;",
                     "case REBUILD_INTERRUPTED, TRUNCATION_UNVERIFIED -> false;"),
             mutant(
-                    SeedRange.LEASED_REDIS_CLUSTER,
-                    "a Redis Cluster replica is elected before the old primary is fenced",
-                    SPLIT_BRAIN,
-                    master("rules/LeasedShardRules"),
-                    "|| OldPrimaryFenceCheck.fenceProof(snapshot) != null",
-                    "|| true"),
-            mutant(
-                    SeedRange.LEASED_REDIS_CLUSTER,
+                    SeedRange.REDIS_CLUSTER,
                     "a Redis Cluster election ignores a slot that only the other side has reported as open",
                     ShardSimulation.RESHARDING,
                     master("rules/ReshardingCheck"),
                     ".contains(primary.id())",
                     ".contains(name + primary.id())"),
-            mutant(
-                    SeedRange.LEASED_REDIS_CLUSTER,
-                    "a Redis Cluster primary keeps its lease while it is replaced",
-                    SPLIT_BRAIN,
-                    master("rules/GoalPlanner"),
-                    "return group.phase().isSelectingCandidate()",
-                    "return group.phase() instanceof Phase.Sealing || group.phase() instanceof Phase.Draining"),
-            mutant(
-                    SeedRange.LEASED_REDIS_CLUSTER,
-                    "a Redis Cluster candidate is replaced although it may have won",
-                    ShardSimulation.STALE_CLAIM,
-                    master("rules/LeasedShardRules"),
-                    "if (lastReport == null || !snapshot.isInState(ServerState.RUNNING, candidate)) {",
-                    "if (lastReport == null || !snapshot.isInState(ServerState.RUNNING, candidate)) {"
-                            + " if (true) return FailoverInitiator.start(snapshot,"
-                            + " org.haarbiter.master.core.state.Trigger.CANDIDATE_LOST, candidate, null);"),
             mutant(
                     ExtraFaults.CATCH_UP,
                     "a preferred replica is promoted without the transactions of a donor that failed",
@@ -750,8 +727,8 @@ final class MutantCatalog {
                     "the watchdog has its long timeout on a primary",
                     SPLIT_BRAIN,
                     agent("FencingPolicy"),
-                    "return leased || (writable && goal.role() != TargetRole.OBSERVE);",
-                    "return !leased && writable && goal.role() != TargetRole.OBSERVE;"),
+                    "return goal.role() == TargetRole.PRIMARY || (writable && goal.role() != TargetRole.OBSERVE);",
+                    "return goal.role() != TargetRole.PRIMARY && writable && goal.role() != TargetRole.OBSERVE;"),
             mutant(
                     Script.DRAIN_HANGS,
                     "a draining primary is not fenced when its lease expires",

@@ -19,7 +19,7 @@ class SeedsTest {
     void everySeedKeepsInvariantsAndMakesProgress(SeedRange range) throws InterruptedException {
         int seeds = switch (range) {
             case GENERAL -> SEEDS;
-            case REBUILDS, LYING_AGENT, MORE_SCRIPTS, LEASED_REDIS_CLUSTER -> SEEDS / 10;
+            case REBUILDS, LYING_AGENT, MORE_SCRIPTS -> SEEDS / 10;
             case COMBINED, UNATTENDED, STOPPED_REPLICAS, SCRIPTED, ELASTICSEARCH -> SEEDS / 20;
             case REDIS_CLUSTER -> SEEDS / 50;
         };

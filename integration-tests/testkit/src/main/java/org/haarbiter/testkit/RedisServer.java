@@ -27,9 +27,6 @@ public final class RedisServer extends ChildServer {
             "nocommands resetkeys resetchannels +info +client|id +config|get +acl|dryrun"
                     + " +cluster|info +cluster|nodes +cluster|failover";
 
-    /** What that account also needs with leases, as listed on the same page. */
-    public static final String CLUSTER_LEASES_ACL = "+config|set +ping +script|kill +function|kill";
-
     /**
      * The ACL line of the default user. Login is disabled, but the user keeps all permissions because Redis replays its
      * append-only file as that user.

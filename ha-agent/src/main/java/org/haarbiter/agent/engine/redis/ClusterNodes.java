@@ -66,16 +66,11 @@ final class ClusterNodes {
         return List.of(line.strip().split(" ", -1));
     }
 
-    /**
-     * The status of the node that has responded; null if the response does not list it.
-     *
-     * @param currentEpoch {@code cluster_current_epoch} of {@code CLUSTER INFO}
-     */
-    static @Nullable ShardStatus parse(String text, long currentEpoch, long nodeTimeoutMillis, boolean persistent) {
+    /** The status of the node that has responded; null if the response does not list it. */
+    static @Nullable ShardStatus parse(String text, long nodeTimeoutMillis, boolean persistent) {
         TreeSet<String> failed = new TreeSet<>();
         TreeSet<String> ids = new TreeSet<>();
         int primaries = 0;
-        boolean automaticFailover = false;
         List<String> own = null;
         for (String line : text.lines().toList()) {
             List<String> fields = fields(line);
@@ -88,7 +83,6 @@ final class ClusterNodes {
                 failed.add(fields.get(0));
             }
             primaries += servesSlots(fields) ? 1 : 0;
-            automaticFailover |= (servesSlots(fields) || hasFlag(fields, "slave")) && !hasFlag(fields, "nofailover");
             own = hasFlag(fields, "myself") ? fields : own;
         }
         if (own == null) {
@@ -101,8 +95,6 @@ final class ClusterNodes {
                 Long.parseLong(own.get(CONFIG_EPOCH)),
                 servesSlots(own),
                 new ShardStatus.OpenSlots(slotsOf(own).peers(), false),
-                currentEpoch,
-                automaticFailover,
                 new ShardStatus.Primary(primary, failed.contains(primary), nodeTimeoutMillis),
                 persistent);
     }

@@ -2,12 +2,8 @@ package org.haarbiter.agent.engine.redis;
 
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.List;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
-import java.util.concurrent.Future;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
@@ -21,56 +17,34 @@ import org.haarbiter.agent.engine.GracePeriod;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.ProgressListener;
 import org.haarbiter.agent.engine.PromoteRequest;
-import org.haarbiter.agent.engine.ServerPreparer;
 import org.haarbiter.agent.process.ConnectionReset;
 import org.haarbiter.agent.process.ExitHandler;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.common.model.ShardStatus;
 import org.haarbiter.common.model.TargetRole;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.os.DaemonThreads;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
- * The engine for a node of Redis Cluster 7.0 or newer. A group is one shard. Redis Cluster decides which node is the primary, so the agent's
- * core issues no step that would repoint or rebuild it. Without leases it is not fenced either, and the only command that changes the server
- * is {@code CLUSTER FAILOVER}.
+ * The engine for a node of Redis Cluster 7.0 or newer. A group is one shard. Redis Cluster decides which node is the
+ * primary, so the agent's core issues no step that would fence, repoint or rebuild it. The only command that changes the
+ * server is {@code CLUSTER FAILOVER}.
  */
 public final class RedisClusterEngine implements Engine {
-    private static final Logger LOG = LoggerFactory.getLogger(RedisClusterEngine.class);
 
     private static final long POLL_NANOS = 1_000_000;
 
     /** A seal gives up after this time, so that it does not delay a takeover. The core repeats it. */
     private static final long SEAL_NANOS = 100_000_000;
 
-    /** With leases Redis Cluster starts no election itself, so a request that it has abandoned is repeated. */
-    private static final long ELECTION_NANOS = TimeUnit.MILLISECONDS.toNanos(ShardStatus.ELECTION_TIMEOUT_MILLIS);
-
-    private static final long KEEP_ALIVE_NANOS = 1_000_000_000;
-
     private final RedisSettings settings;
-    private final boolean leases;
     private final EngineCapabilities capabilities;
     private final RedisConnections connections;
     private final ConnectionReset connectionReset;
     private final ExitHandler exitHandler;
     private final ReconnectingRedisConnection commandConnection;
 
-    /** Separate, because a fence may run during another command. */
-    private final ReconnectingRedisConnection fenceConnection;
-
     private final RedisClusterProbe probe;
-    private final RedisFence fence;
-
-    /** Null without leases, because the agent then changes no setting. */
-    private final @Nullable RedisClusterPreparer preparer;
-
-    /** Starts no thread without leases. */
-    private final ScheduledExecutorService keepAliveExecutor =
-            Executors.newSingleThreadScheduledExecutor(DaemonThreads.factory("redis-keep-alive"));
 
     /** Does all file I/O, so that a hung disk delays no probe or command. */
     private final ExecutorService diskExecutor = Executors.newSingleThreadExecutor(DaemonThreads.factory("redis-disk"));
@@ -80,54 +54,21 @@ public final class RedisClusterEngine implements Engine {
     /** The group's epoch at the last {@code CLUSTER FAILOVER}. Confined to the command thread. */
     private long requestedEpoch;
 
-    /** When that request was sent. Confined to the command thread. */
-    private long requestedNanos;
-
     /**
      * Starts monitoring; the server need not be running yet.
      *
-     * @param leases true if the node accepts writes only under a lease
      * @throws org.haarbiter.common.settings.SettingsException if the TLS files cannot be used
      */
-    public RedisClusterEngine(RedisSettings settings, boolean leases) {
+    public RedisClusterEngine(RedisSettings settings) {
         this.settings = settings;
-        this.leases = leases;
         // The masters' rules for a shard do not use the completeness of a member's history.
-        this.capabilities = new EngineCapabilities(
-                "redis-cluster",
-                leases ? ReplicationProtocol.LEASED_REDIS_CLUSTER : ReplicationProtocol.REDIS_CLUSTER,
-                true);
+        this.capabilities = new EngineCapabilities("redis-cluster", ReplicationProtocol.REDIS_CLUSTER, true);
         this.connections = new RedisConnections(settings);
         this.commandConnection = new ReconnectingRedisConnection(connections);
-        this.fenceConnection = new ReconnectingRedisConnection(connections);
         this.connectionReset = new ConnectionReset(settings.address());
         this.exitHandler =
                 new ExitHandler(settings.address(), settings.timeouts().processPollIntervalMillis(), connectionReset);
-        this.probe = new RedisClusterProbe(
-                settings, connections, exitHandler, leases ? new RedisClusterFence(diskExecutor) : null, openSlots);
-        this.fence = new RedisFence(connections, probe.monitor(), exitHandler, fenceConnection);
-        this.preparer = leases ? new RedisClusterPreparer(settings, connections, diskExecutor) : null;
-        if (leases) {
-            Future<?> unused = keepAliveExecutor.scheduleWithFixedDelay(
-                    this::keepConnectionsOpen, KEEP_ALIVE_NANOS, KEEP_ALIVE_NANOS, TimeUnit.NANOSECONDS);
-        }
-    }
-
-    /** A node at {@code maxclients} accepts no new connection, so it could be neither fenced nor promoted. */
-    private void keepConnectionsOpen() {
-        RedisProcess server = probe.monitor().server();
-        if (server == null || probe.monitor().lastRunning(server.instance()) == null) {
-            return;
-        }
-        try {
-            fenceConnection.keepAlive(server, System.nanoTime() + KEEP_ALIVE_NANOS);
-            commandConnection.keepAlive(server, System.nanoTime() + KEEP_ALIVE_NANOS);
-        } catch (RedisException e) {
-            // The probe reports an unresponsive server.
-            LOG.debug("keeping connections open: {}", e.getMessage());
-        } catch (RuntimeException e) {
-            LOG.error("keeping connections open failed", e);
-        }
+        this.probe = new RedisClusterProbe(settings, connections, exitHandler, openSlots);
     }
 
     @Override
@@ -152,19 +93,6 @@ public final class RedisClusterEngine implements Engine {
         exitHandler.onExit(listener);
     }
 
-    /** The agent calls this before the first fence or promotion, so the last probe has the operator's values. */
-    @Override
-    public void markAdopted() {
-        if (preparer != null) {
-            preparer.recordOriginals(probe.latestConfig());
-        }
-    }
-
-    @Override
-    public @Nullable ServerPreparer preparer() {
-        return preparer;
-    }
-
     @Override
     public void kill() throws EngineException {
         exitHandler.kill(probe.monitor().requireKnown("killing").process(), "a drill");
@@ -187,20 +115,18 @@ public final class RedisClusterEngine implements Engine {
         long deadline = System.nanoTime() + timeout.toNanos();
         ServerInfo info = replication(deadline);
         // A second request would restart the election, and pause the primary's clients again.
-        boolean retry = leases && System.nanoTime() - requestedNanos > ELECTION_NANOS;
-        if (!info.primary() && (requestedEpoch != epoch || retry || role == TargetRole.TAKE_OVER)) {
+        if (!info.primary() && (requestedEpoch != epoch || role == TargetRole.TAKE_OVER)) {
             if (!primary.equals(info.source())) {
                 throw new EngineException(
                         "no election: the server replicates from " + info.source() + ", not from " + primary);
             }
-            if (!leases && role == TargetRole.ELECT_FORCED && (info.link().up() || info.syncing())) {
+            if (role == TargetRole.ELECT_FORCED && (info.link().up() || info.syncing())) {
                 throw new EngineException("no forced election: the server is still connected to " + primary);
             }
             if (!leaseValid.getAsBoolean()) {
                 throw new EngineException("no election: the lease has expired");
             }
             requestedEpoch = epoch;
-            requestedNanos = System.nanoTime();
             run(deadline, failoverCommand(role));
         }
 
@@ -235,17 +161,7 @@ public final class RedisClusterEngine implements Engine {
 
     @Override
     public void fence(Duration timeout, GracePeriod gracePeriod) throws EngineException {
-        fence.run(this::requireUnreachableReplicaCount, demoted -> {}, gracePeriod);
-    }
-
-    /** Returns false: the node keeps its role, and its clients their connections. */
-    private boolean requireUnreachableReplicaCount(RedisProcess target, long deadlineNanos, GracePeriod gracePeriod)
-            throws RedisException {
-        List<String[]> commands = List.<String[]>of(RedisClusterFence.FENCE);
-        RedisConnection.check(fenceConnection
-                .withConnection(target, deadlineNanos, conn -> conn.exchange(deadlineNanos, gracePeriod, commands))
-                .get(0));
-        return false;
+        throw unsupported("fence");
     }
 
     @Override
@@ -255,24 +171,7 @@ public final class RedisClusterEngine implements Engine {
 
     @Override
     public void promote(PromoteRequest request, BooleanSupplier leaseValid, Duration timeout) throws EngineException {
-        probe.monitor().writability().beginEnablingWrites();
-        try {
-            long deadline = System.nanoTime() + timeout.toNanos();
-            // Reconnects if necessary, which must not happen after the lease check.
-            run(deadline, "INFO", "replication");
-            if (!leaseValid.getAsBoolean()) {
-                throw new EngineException("writes stay disabled: the lease has expired");
-            }
-            fence.lift(
-                    commandConnection,
-                    probe.monitor().requireAlive(),
-                    List.<String[]>of(RedisClusterFence.UNFENCE),
-                    deadline);
-        } catch (RedisException e) {
-            throw new EngineException("enabling writes: " + e.getMessage(), e);
-        } finally {
-            probe.monitor().writability().endEnablingWrites();
-        }
+        throw unsupported("promote");
     }
 
     @Override
@@ -308,11 +207,9 @@ public final class RedisClusterEngine implements Engine {
 
     @Override
     public void close() {
-        keepAliveExecutor.shutdownNow();
         diskExecutor.shutdown();
         exitHandler.close();
         commandConnection.close();
-        fenceConnection.close();
         probe.disconnect();
         connectionReset.close();
         connections.changeLog().flush();

@@ -6,8 +6,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.process.ExitHandler;
@@ -30,38 +28,24 @@ final class RedisClusterProbe extends RedisServerProbe {
 
     private static final long MIN_ELECTION_INTERVAL_MILLIS = 4_000;
 
-    /** As Redis' default {@code cluster-replica-validity-factor}. With leases, no later election by Redis Cluster accepts older data. */
-    private static final int LEASED_VALIDITY_TIMEOUTS = 10;
-
-    private static final Pattern CURRENT_EPOCH = Pattern.compile("cluster_current_epoch:(\\d+)");
-
     private final RedisSettings settings;
-
-    /** Null without leases. */
-    private final @Nullable RedisClusterFence fence;
 
     private final OpenSlotMonitor openSlots;
 
-    private volatile Map<String, String> latestConfig = Map.of();
     private boolean wasReplica;
 
     /** When this process was last seen to change from a replica to a primary; null for never. */
     private @Nullable Long electedNanos;
 
     RedisClusterProbe(
-            RedisSettings settings,
-            RedisConnections connections,
-            ExitHandler exitHandler,
-            @Nullable RedisClusterFence fence,
-            OpenSlotMonitor openSlots) {
-        super(settings, connections, exitHandler, commands(settings.agent().user(), fence != null));
+            RedisSettings settings, RedisConnections connections, ExitHandler exitHandler, OpenSlotMonitor openSlots) {
+        super(settings, connections, exitHandler, commands(settings.agent().user()));
         this.settings = settings;
-        this.fence = fence;
         this.openSlots = openSlots;
     }
 
-    private static List<String[]> commands(String user, boolean leases) {
-        List<String[]> commands = new ArrayList<>(List.of(
+    private static List<String[]> commands(String user) {
+        return List.of(
                 ServerInfo.COMMAND,
                 new String[] {"CLUSTER", "INFO"},
                 new String[] {"CLUSTER", "NODES"},
@@ -73,20 +57,9 @@ final class RedisClusterProbe extends RedisServerProbe {
                     "cluster-config-file",
                     "cluster-node-timeout",
                     "cluster-allow-replica-migration",
-                    "cluster-replica-no-failover",
-                    "min-replicas-to-write",
-                    "min-replicas-max-lag"
+                    "cluster-replica-no-failover"
                 },
-                new String[] {"ACL", "DRYRUN", user, "CLUSTER", "FAILOVER"}));
-        if (leases) {
-            commands.add(new String[] {"ACL", "DRYRUN", user, "CONFIG", "SET", "min-replicas-to-write", "0"});
-        }
-        return commands;
-    }
-
-    /** The live settings at the last successful probe; empty before the first. Thread-safe. */
-    Map<String, String> latestConfig() {
-        return latestConfig;
+                new String[] {"ACL", "DRYRUN", user, "CLUSTER", "FAILOVER"});
     }
 
     @Override
@@ -113,8 +86,7 @@ final class RedisClusterProbe extends RedisServerProbe {
         }
         for (int i = 1; i < responses.size(); i++) {
             if (responses.get(i) instanceof JedisDataException error) {
-                String[] command =
-                        commands(settings.agent().user(), fence != null).get(i);
+                String[] command = commands(settings.agent().user()).get(i);
                 Problem rejection = AclRequirements.rejectionProblem(
                         command[0],
                         command[1],
@@ -134,15 +106,9 @@ final class RedisClusterProbe extends RedisServerProbe {
 
         String clusterInfo = RedisConnection.text(responses.get(1));
         boolean clusterUp = clusterInfo.contains("cluster_state:ok");
-        Matcher currentEpoch = CURRENT_EPOCH.matcher(clusterInfo);
         Map<String, String> config = LiveSettings.toMap(responses.get(3));
-        latestConfig = config;
         String nodes = RedisConnection.text(responses.get(2));
-        ShardStatus shard = ClusterNodes.parse(
-                nodes,
-                currentEpoch.find() ? Long.parseLong(currentEpoch.group(1)) : 0,
-                nodeTimeoutMillis(config),
-                persistenceBlocker(config) == null);
+        ShardStatus shard = ClusterNodes.parse(nodes, nodeTimeoutMillis(config), persistenceBlocker(config) == null);
 
         List<Problem> blockers = blockers(info, config, now);
         if (!RedisConnection.text(responses.get(4)).equals("OK")) {
@@ -158,21 +124,6 @@ final class RedisClusterProbe extends RedisServerProbe {
                     .forEach(problems::add);
         }
         boolean writable = clusterUp && shard != null && shard.servesSlots();
-        if (fence != null) {
-            if (!RedisConnection.text(responses.get(5)).equals("OK")) {
-                blockers.add(AclRequirements.rejectionProblem(
-                        "CONFIG", "SET", "NOPERM", settings.agent().user()));
-            }
-            blockers.addAll(fence.blockers(info.instance().configFile(), config, now));
-            if (shard != null && shard.automaticFailover()) {
-                problems.add(Problem.warning(
-                        ProblemCode.REDIS_CLUSTER_UNSAFE_SETTING,
-                        "Some node of the cluster may still start its own election, so no takeover is automatic.",
-                        "Enable leases on every node that CLUSTER NODES lists without the flag 'nofailover'."));
-            }
-            // A primary that has lost its majority accepts writes again as soon as it regains it.
-            writable = info.primary() && !RedisClusterFence.isFenced(config);
-        }
 
         boolean linkUp = info.source() != null && info.link().up();
         return new Observation(
@@ -189,9 +140,7 @@ final class RedisClusterProbe extends RedisServerProbe {
                         false,
                         problems)
                 .withPriority(
-                        fence == null && "yes".equals(config.get("cluster-replica-no-failover"))
-                                ? 0
-                                : Observation.DEFAULT_PRIORITY)
+                        "yes".equals(config.get("cluster-replica-no-failover")) ? 0 : Observation.DEFAULT_PRIORITY)
                 .withChecks(CheckResults.NONE.withBlockers(blockers));
     }
 
@@ -275,12 +224,11 @@ final class RedisClusterProbe extends RedisServerProbe {
         // A forced election skips Redis Cluster's own check of the replica's data.
         long nodeTimeoutMillis = nodeTimeoutMillis(config);
         long downSeconds = info.link().downSeconds();
-        long maxDownMillis = fence == null ? nodeTimeoutMillis : LEASED_VALIDITY_TIMEOUTS * nodeTimeoutMillis;
-        if (!info.link().up() && (info.syncing() || downSeconds < 0 || (downSeconds - 1) * 1000 > maxDownMillis)) {
+        if (!info.link().up() && (info.syncing() || downSeconds < 0 || (downSeconds - 1) * 1000 > nodeTimeoutMillis)) {
             blockers.add(Problem.warning(
                     ProblemCode.REDIS_CLUSTER_NOT_ELECTABLE,
                     "The replica has not synchronized with its primary, or has been disconnected for longer than "
-                            + maxDownMillis + " ms.",
+                            + nodeTimeoutMillis + " ms.",
                     "If this persists, read the cause in the server's log."));
         }
 

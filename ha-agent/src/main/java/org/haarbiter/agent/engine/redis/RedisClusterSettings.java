@@ -13,36 +13,33 @@ import org.haarbiter.common.tls.TlsSettings;
 
 /**
  * The {@code server} section for a Redis Cluster node. It has only those keys of {@link RedisSettings} that concern the agent's own
- * connections, and {@code leases}.
+ * connections.
  *
  * @param server the connection settings and timeouts
- * @param leases true if the node accepts writes only under a lease, which allows an automatic takeover
  */
-public record RedisClusterSettings(RedisSettings server, boolean leases) implements EngineSettings {
+public record RedisClusterSettings(RedisSettings server) implements EngineSettings {
 
     /** Reads the {@code server} section, and records each error in it. */
     public static RedisClusterSettings read(SettingsSection section, EngineContext context) {
         Path agentFile = section.path("credentials-file");
-        return new RedisClusterSettings(
-                new RedisSettings(
-                        context.address(),
-                        section.has("socket") ? section.path("socket") : null,
-                        null,
-                        Credentials.read(section, "credentials-file", agentFile),
-                        agentFile.toString(),
-                        null,
-                        Map.of(),
-                        TlsSettings.read(section.section("tls")),
-                        ServerTimeouts.read(section, context.timing()),
-                        context.stateDirectory(),
-                        context.secure(),
-                        ServerCommands.NONE,
-                        SentinelAccess.DEFAULT),
-                section.flag("leases", false));
+        return new RedisClusterSettings(new RedisSettings(
+                context.address(),
+                section.has("socket") ? section.path("socket") : null,
+                null,
+                Credentials.read(section, "credentials-file", agentFile),
+                agentFile.toString(),
+                null,
+                Map.of(),
+                TlsSettings.read(section.section("tls")),
+                ServerTimeouts.read(section, context.timing()),
+                context.stateDirectory(),
+                context.secure(),
+                ServerCommands.NONE,
+                SentinelAccess.DEFAULT));
     }
 
     @Override
     public Engine open() {
-        return new RedisClusterEngine(server, leases);
+        return new RedisClusterEngine(server);
     }
 }

@@ -18,38 +18,23 @@ class ClusterNodesTest {
     @Test
     void countsOnlyPrimariesWithSlots() {
         assertThat(ClusterNodes.parse(
-                        OTHERS + "ee 10.0.0.1:6379@16379 myself,master - 0 0 7 connected 0-5460\n", 9, 500, true))
-                .isEqualTo(new ShardStatus("bb", 3, 7, true, OpenSlots.NONE, 9, true, primary("ee"), true));
-        assertThat(ClusterNodes.parse(
-                        OTHERS + "aa 10.0.0.1:6379@16379 myself,slave bb 0 0 2 connected\n", 9, 500, true))
-                .isEqualTo(new ShardStatus("aa", 2, 2, false, OpenSlots.NONE, 9, true, primary("bb"), true));
-    }
-
-    @Test
-    void oneNodeWithoutNofailoverEnablesAutomaticFailover() {
-        String nodes = """
-                aa 10.0.0.1:6379@16379 myself,master,nofailover - 0 0 7 connected 0-16383
-                dd 10.0.0.4:6379@16379 master,fail - 0 1 1 disconnected
-                """;
-        assertThat(ClusterNodes.parse(
-                        nodes + "bb 10.0.0.2:6379@16379 slave,nofailover aa 0 1 7 connected\n", 7, 500, true))
-                .isEqualTo(new ShardStatus("aa", 1, 7, true, OpenSlots.NONE, 7, false, primary("aa"), true));
-        assertThat(ClusterNodes.parse(nodes + "bb 10.0.0.2:6379@16379 slave aa 0 1 7 connected\n", 7, 500, true))
-                .isEqualTo(new ShardStatus("aa", 1, 7, true, OpenSlots.NONE, 7, true, primary("aa"), true));
+                        OTHERS + "ee 10.0.0.1:6379@16379 myself,master - 0 0 7 connected 0-5460\n", 500, true))
+                .isEqualTo(new ShardStatus("bb", 3, 7, true, OpenSlots.NONE, primary("ee"), true));
+        assertThat(ClusterNodes.parse(OTHERS + "aa 10.0.0.1:6379@16379 myself,slave bb 0 0 2 connected\n", 500, true))
+                .isEqualTo(new ShardStatus("aa", 2, 2, false, OpenSlots.NONE, primary("bb"), true));
     }
 
     @Test
     void importedSlotIsNotServedYet() {
         assertThat(ClusterNodes.parse(
-                        OTHERS + "ee 10.0.0.1:6379@16379 myself,master - 0 0 0 connected [5461-<-bb]\n", 9, 500, true))
-                .isEqualTo(new ShardStatus(
-                        "bb", 2, 0, false, new OpenSlots(List.of("bb"), false), 9, true, primary("ee"), true));
+                        OTHERS + "ee 10.0.0.1:6379@16379 myself,master - 0 0 0 connected [5461-<-bb]\n", 500, true))
+                .isEqualTo(
+                        new ShardStatus("bb", 2, 0, false, new OpenSlots(List.of("bb"), false), primary("ee"), true));
     }
 
     @Test
     void replicaReportsTheFailureOfItsPrimary() {
-        assertThat(ClusterNodes.parse(
-                        OTHERS + "aa 10.0.0.1:6379@16379 myself,slave dd 0 0 1 connected\n", 9, 500, true))
+        assertThat(ClusterNodes.parse(OTHERS + "aa 10.0.0.1:6379@16379 myself,slave dd 0 0 1 connected\n", 500, true))
                 .extracting(ShardStatus::primary)
                 .isEqualTo(new ShardStatus.Primary("dd", true, 500));
     }

@@ -30,7 +30,7 @@ class OpenSlotMonitorTest {
 
     private @Nullable Problem probe(String slots, long seconds) {
         return monitor.onResponse(
-                Objects.requireNonNull(ClusterNodes.parse(NODE + slots, 7, 15_000, true)),
+                Objects.requireNonNull(ClusterNodes.parse(NODE + slots, 15_000, true)),
                 Objects.requireNonNull(ClusterNodes.ownSlots(NODE + slots)),
                 directory.resolve("nodes.conf"),
                 seconds * SECOND);

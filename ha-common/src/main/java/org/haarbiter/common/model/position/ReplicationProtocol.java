@@ -5,34 +5,25 @@ import org.jspecify.annotations.Nullable;
 /** How an engine replicates. Rules depend on these traits, never on the engine's name. No trait has a default. */
 public enum ReplicationProtocol {
     /** MySQL with GTIDs. */
-    MYSQL(ReplicationModel.SEMI_SYNC, PositionFormat.MYSQL_GTID, 64, true, true),
+    MYSQL(ReplicationModel.SEMI_SYNC, PositionFormat.MYSQL_GTID, 64, true),
     /** MariaDB with GTIDs. Its semi-sync replication supports only one ack. */
-    MARIADB(ReplicationModel.SEMI_SYNC, PositionFormat.MARIADB_GTID, 1, true, false),
+    MARIADB(ReplicationModel.SEMI_SYNC, PositionFormat.MARIADB_GTID, 1, false),
     /** Redis or Valkey, without Redis Cluster. */
-    REDIS(ReplicationModel.ASYNC, PositionFormat.REPLICATION_OFFSET, 0, true, false),
+    REDIS(ReplicationModel.ASYNC, PositionFormat.REPLICATION_OFFSET, 0, false),
     /** Elasticsearch clusters that are fed from one stream. */
-    STREAM(ReplicationModel.STREAM, PositionFormat.STREAM_OFFSETS, 0, true, false),
+    STREAM(ReplicationModel.STREAM, PositionFormat.STREAM_OFFSETS, 0, false),
     /** One shard of a Redis Cluster. */
-    REDIS_CLUSTER(ReplicationModel.SELF_ELECTING, PositionFormat.REPLICATION_OFFSET, 0, false, false),
-    /** As {@link #REDIS_CLUSTER}, where nodes accept writes only under a lease and hold elections only on request. */
-    LEASED_REDIS_CLUSTER(ReplicationModel.SELF_ELECTING, PositionFormat.REPLICATION_OFFSET, 0, true, false);
+    REDIS_CLUSTER(ReplicationModel.SELF_ELECTING, PositionFormat.REPLICATION_OFFSET, 0, false);
 
     private final ReplicationModel model;
     private final PositionFormat format;
     private final int maxRequiredAcks;
-    private final boolean usesLeases;
     private final boolean keepsRelayLog;
 
-    ReplicationProtocol(
-            ReplicationModel model,
-            PositionFormat format,
-            int maxRequiredAcks,
-            boolean usesLeases,
-            boolean keepsRelayLog) {
+    ReplicationProtocol(ReplicationModel model, PositionFormat format, int maxRequiredAcks, boolean keepsRelayLog) {
         this.model = model;
         this.format = format;
         this.maxRequiredAcks = maxRequiredAcks;
-        this.usesLeases = usesLeases;
         this.keepsRelayLog = keepsRelayLog;
     }
 
@@ -66,7 +57,7 @@ public enum ReplicationProtocol {
 
     /** Whether a server accepts writes only under a lease, and its agent fences it otherwise. */
     public boolean usesLeases() {
-        return usesLeases;
+        return !electsPrimary();
     }
 
     /** The maximum number of acks that a commit can wait for; 0 if the server never waits. */
@@ -86,7 +77,7 @@ public enum ReplicationProtocol {
     public boolean positionHasWaitingCommits() {
         return switch (this) {
             case MARIADB -> true;
-            case MYSQL, REDIS, STREAM, REDIS_CLUSTER, LEASED_REDIS_CLUSTER -> false;
+            case MYSQL, REDIS, STREAM, REDIS_CLUSTER -> false;
         };
     }
 
@@ -98,7 +89,7 @@ public enum ReplicationProtocol {
     public boolean refetchesOwnWritesWithAcks() {
         return switch (this) {
             case MARIADB -> true;
-            case MYSQL, REDIS, STREAM, REDIS_CLUSTER, LEASED_REDIS_CLUSTER -> false;
+            case MYSQL, REDIS, STREAM, REDIS_CLUSTER -> false;
         };
     }
 

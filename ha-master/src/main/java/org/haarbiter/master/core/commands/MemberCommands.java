@@ -144,7 +144,7 @@ final class MemberCommands {
     static CommandOutcome fence(GroupSnapshot snapshot, Group group, AdminCommand.Fence command) {
         if (group.protocol().electsPrimary()) {
             return CommandOutcome.rejected(
-                    "a Redis Cluster node cannot be fenced by an operator (to keep the arbiter from promoting it: hactl downtime "
+                    "a Redis Cluster node cannot be fenced (to keep the arbiter from promoting it: hactl downtime "
                             + group.name() + " " + command.member() + " --for 1h --reason ...)");
         }
 

@@ -153,17 +153,12 @@ public final class GoalPlanner {
             return observeGoal(term, 0, "the group is not adopted yet");
         }
         if (group.protocol().electsPrimary()) {
-            if (!group.protocol().usesLeases() || !lastReport.report().member().equals(group.primary())) {
-                return withPositions(
-                        ShardGoalPlanner.goal(group, lastReport, reports, term, settings),
-                        group,
-                        lastReport,
-                        reports,
-                        settings);
-            }
-            return group.phase().isSelectingCandidate()
-                    ? fencedGoal(term, group, "it is being replaced")
-                    : primaryGoal(group, lastReport, reports, history, term, settings);
+            return withPositions(
+                    ShardGoalPlanner.goal(group, lastReport, reports, term, settings),
+                    group,
+                    lastReport,
+                    reports,
+                    settings);
         }
 
         Member member = group.members().get(lastReport.report().member());

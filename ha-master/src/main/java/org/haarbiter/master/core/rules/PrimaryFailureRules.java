@@ -98,12 +98,6 @@ final class PrimaryFailureRules {
         if (primary == null || !snapshot.isInState(ServerState.HUNG, group.primary())) {
             return new Skip(group.primary() + " is not hung");
         }
-        Verdict resharding = group.protocol().electsPrimary()
-                ? ReshardingCheck.delayKill(RedisClusterSnapshot.of(snapshot), primary)
-                : null;
-        if (resharding != null) {
-            return resharding;
-        }
         long leaseNanos = Nanos.ofMillis(snapshot.settings().leaseMillis());
         long pausedSinceNanos = Math.min(
                 primary.sinceNanos(MemberClock.STATE),

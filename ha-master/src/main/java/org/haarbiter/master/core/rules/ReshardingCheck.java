@@ -7,7 +7,6 @@ import java.util.Objects;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ShardStatus;
 import org.haarbiter.master.core.observed.GroupSnapshot;
-import org.haarbiter.master.core.observed.MemberClock;
 import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.Verdict.Block;
@@ -20,8 +19,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class ReshardingCheck {
     /**
-     * Redis Cluster declares a failure after one to one and a half node timeouts. It never does without a majority, or if the primary is
-     * only fenced. A primary that is loading its data is waited for beyond this limit.
+     * Redis Cluster declares a failure after one to one and a half node timeouts. It never does without a majority.
+     * A primary that is loading its data is waited for beyond this limit.
      */
     private static final int MAX_WAIT_TIMEOUTS = 2;
 
@@ -32,11 +31,6 @@ final class ReshardingCheck {
     private static final int MAX_REPORT_TIMEOUTS = 2;
 
     private ReshardingCheck() {}
-
-    /** The verdict that delays the failover from a hung primary, whose fence would kill it; null if it may start. */
-    static @Nullable Block delayKill(RedisClusterSnapshot cluster, ReceivedReport primary) {
-        return check(cluster, primary.sinceNanos(MemberClock.STATE));
-    }
 
     /** The verdict that delays the forced election of a failover; null if it may start. */
     static @Nullable Block delayElection(RedisClusterSnapshot cluster) {

@@ -47,10 +47,10 @@ public enum Rule {
             "When an agent, its stop hook or its watchdog has killed a server, the audit log records the reason.",
             ServerKillRule::check),
     SHARD_ELECTED(
-            "When Redis Cluster has promoted a member of a shard, or the shard's primary is back, the log records it. Without leases a shard is never fenced, and its primary is not replaced for being hung or unreachable.",
+            "When Redis Cluster has promoted a member of a shard, or the shard's primary is back, the log records it. A shard is never fenced, and its primary is not replaced for being hung or unreachable.",
             ShardRules::checkElected),
     SHARD_ELECTION(
-            "In a switch of a Redis Cluster shard, a replica requests its election, one shard at a time. The election is forced only if the primary's process has exited or, with leases, the primary is fenced; during a slot migration, not before the node timeout. It skips the vote only with leases in every shard, or if an operator accepts data loss.",
+            "In a switch of a Redis Cluster shard, a replica requests its election, one shard at a time. The election is forced only if the primary's process has exited; during a slot migration, not before the node timeout. It skips the vote only if an operator accepts data loss.",
             ShardRules::checkElection),
     REBUILD_STOPPED(
             "An automatic rebuild is stopped if it fails, and by a switch, a pause, a freeze or a downtime. Its slot is free once its agent transfers no more data.",
@@ -114,7 +114,7 @@ public enum Rule {
             PrimaryFailureRules::checkRestarted),
     PRIMARY_HUNG(
             "When the primary's process is alive but does not respond, a replica is promoted. A group that can lose writes first waits until the pause has lasted a lease.",
-            Scope.WITH_LEASES,
+            Scope.NOT_SHARDS,
             PrimaryFailureRules::checkHung),
     PRIMARY_RESET(
             "When the binary log of a MySQL or MariaDB primary was reset or closed, a replica with all earlier writes is promoted; later writes may be lost, and the old primary must be rebuilt.",
@@ -166,7 +166,7 @@ public enum Rule {
             MembershipRules::checkResync),
     UPDATE_LEASE_PEERS(
             "If quorum is lost, a primary needs a lease from every electable member; the log records these peers before they take effect.",
-            Scope.WITH_LEASES,
+            Scope.NOT_SHARDS,
             PeerLeaseRule::check),
     INCREASE_ACKS(
             "Once the primary requires more acks, the log records that, and the lossless proof may rely on it.",
@@ -190,10 +190,8 @@ public enum Rule {
     /** The groups to which a rule applies. */
     private enum Scope {
         ALL,
-        /** The arbiter selects the primary and repoints the replicas. */
-        NOT_SHARDS,
-        /** The primary can be fenced. */
-        WITH_LEASES
+        /** The arbiter selects and fences the primary, and repoints the replicas. */
+        NOT_SHARDS
     }
 
     private final String description;
@@ -222,9 +220,6 @@ public enum Rule {
     public Verdict check(GroupSnapshot snapshot) {
         if (scope == Scope.NOT_SHARDS && snapshot.adopted().protocol().electsPrimary()) {
             return new Skip("it does not apply to a Redis Cluster shard");
-        }
-        if (scope == Scope.WITH_LEASES && !snapshot.adopted().protocol().usesLeases()) {
-            return new Skip("it does not apply to a Redis Cluster shard without leases");
         }
         return check.apply(snapshot);
     }

@@ -5,7 +5,6 @@ import static org.haarbiter.master.core.rules.RedisClusterSnapshot.statusOf;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
-import java.util.function.Function;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ShardStatus;
@@ -23,16 +22,12 @@ import org.haarbiter.master.core.state.SwitchEntries;
 import org.haarbiter.master.core.state.Trigger;
 import org.jspecify.annotations.Nullable;
 
-/** The steps of an election in a Redis Cluster shard that are the same with and without leases. Stateless. */
+/** Selects the candidate of a Redis Cluster shard, and starts or aborts its election. Stateless. */
 public final class ShardElections {
     /** How often a shard that waits for another shard's election is evaluated. */
     private static final long QUEUE_POLL_NANOS = Nanos.ofMillis(10);
 
     private ShardElections() {}
-
-    static boolean isLeased(GroupSnapshot snapshot) {
-        return snapshot.adopted().protocol().usesLeases();
-    }
 
     /** True if the report proves that the server accepts no writes. A server that is only loading may finish at any moment. */
     static boolean isDown(@Nullable ReceivedReport lastReport) {
@@ -81,14 +76,9 @@ public final class ShardElections {
                 "failover " + snapshot.name() + " --accept-data-loss");
     }
 
-    /**
-     * Waits for the hook and the replicas of a failover, and selects the candidate.
-     *
-     * @param elect starts the candidate's election, unless an operator has requested a takeover
-     */
-    static Verdict selectCandidate(GroupSnapshot snapshot, Phase.Sealing sealing, Function<String, Verdict> elect) {
+    /** Waits for the hook and the replicas of a failover, selects the candidate, and starts its election. */
+    static Verdict selectCandidate(GroupSnapshot snapshot, Phase.Sealing sealing) {
         Group group = snapshot.adopted();
-        boolean leased = isLeased(snapshot);
         int hookMillis = snapshot.settings().hooks().failoverMillis();
         if (snapshot.observations().switchProgress().hookVeto() == null
                 && snapshot.phaseNanos() < Nanos.ofMillis(hookMillis)) {
@@ -103,7 +93,7 @@ public final class ShardElections {
             }
             // The link to an unreachable primary stays open for a minute, so the wait has a timeout.
             if (lastReport.report().sealedEpoch() != group.epoch()
-                    && ((!sealing.acceptDataLoss() && !leased)
+                    && (!sealing.acceptDataLoss()
                             || snapshot.phaseNanos()
                                     < Nanos.ofMillis(snapshot.settings().heartbeatTimeoutMillis()))) {
                 return new Block("waiting for " + member.name() + " to lose its connection to " + group.primary());
@@ -116,15 +106,18 @@ public final class ShardElections {
                 .toList();
         if (candidates.isEmpty()) {
             return new Block(
-                    "no eligible replica has all writes of the others"
-                            + (leased ? "" : ", so the failover is left to Redis Cluster")
+                    "no eligible replica has all writes of the others, so the failover is left to Redis Cluster"
                             + EligibilityCheck.describeIneligible(snapshot),
                     takeover(snapshot));
         }
         String candidate = CandidateRanking.best(snapshot, candidates).report().member();
         return sealing.acceptDataLoss()
                 ? startElection(snapshot, candidate, TargetRole.TAKE_OVER, ": data loss accepted by an operator")
-                : elect.apply(candidate);
+                : startElection(
+                        snapshot,
+                        candidate,
+                        TargetRole.ELECT_FORCED,
+                        ", the most advanced replica: the process of " + group.primary() + " has exited");
     }
 
     private static boolean isCandidate(

@@ -16,7 +16,6 @@ import org.haarbiter.master.core.state.Phase;
 final class ShardGoalPlanner {
     private ShardGoalPlanner() {}
 
-    /** The goal of a shard's member, other than a primary with leases. */
     static Goal goal(
             Group group,
             ReceivedReport lastReport,
@@ -57,9 +56,7 @@ final class ShardGoalPlanner {
                     && ShardElections.isDown(primary)
                     && lastReport.arrivedNanos() - primary.arrivedNanos()
                             < Nanos.ofMillis(settings.heartbeatTimeoutMillis());
-            if (electing.role() != TargetRole.ELECT_FORCED
-                    || stillDown
-                    || group.protocol().usesLeases()) {
+            if (electing.role() != TargetRole.ELECT_FORCED || stillDown) {
                 return goal(
                         group,
                         term,

@@ -28,16 +28,16 @@ import org.haarbiter.master.core.state.Trigger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The rules for a group that is one shard of a Redis Cluster. Redis Cluster decides which member is the primary, and the log
- * follows it. Without leases nothing stops a primary, so an election is forced only while the primary's own agent reports that its process
- * has exited. {@link LeasedShardRules} has the elections with leases. Stateless.
+ * The rules for a group that is one shard of a Redis Cluster. Redis Cluster decides which member is the primary, and
+ * the log follows it. Nothing fences a primary, so an election is forced only while the primary's own agent reports
+ * that its process has exited. Stateless.
  */
 public final class ShardRules {
     private static final Skip NOT_A_SHARD = new Skip("the group is not a Redis Cluster shard");
 
     private ShardRules() {}
 
-    /** {@link Rule#PRIMARY_UNREACHABLE} for a shard without leases. */
+    /** {@link Rule#PRIMARY_UNREACHABLE} for a shard. */
     static Verdict checkUnreachable(GroupSnapshot snapshot) {
         String primary = snapshot.adopted().primary();
         return new Skip(
@@ -81,12 +81,6 @@ public final class ShardRules {
         if (samePrimary
                 && (role == TargetRole.ELECT || (role == TargetRole.TAKE_OVER && !report.writable() && !named))) {
             return new Skip(message);
-        }
-        Verdict objection = ShardElections.isLeased(snapshot)
-                ? LeasedShardRules.checkElected(snapshot, samePrimary, message)
-                : null;
-        if (objection != null) {
-            return objection;
         }
         TreeSet<String> replicas = new TreeSet<>();
         group.replicas().forEach(replica -> replicas.add(replica.name()));
@@ -180,9 +174,6 @@ public final class ShardRules {
         if (!group.phase().isSelectingCandidate()) {
             return new Skip("no switch is in progress");
         }
-        if (ShardElections.isLeased(snapshot)) {
-            return LeasedShardRules.checkElection(snapshot);
-        }
         if (electionRole(group.phase()) == TargetRole.ELECT) {
             return checkSwitchover(snapshot);
         }
@@ -225,11 +216,8 @@ public final class ShardRules {
     /** Why an operator cannot start a failover of this shard; null if they can. */
     public static @Nullable String failoverBlocker(GroupSnapshot snapshot, boolean acceptDataLoss) {
         Group group = snapshot.adopted();
-        if (isWritable(snapshot, group.primary()) && !(ShardElections.isLeased(snapshot) && acceptDataLoss)) {
-            return group.primary() + " accepts writes"
-                    + (ShardElections.isLeased(snapshot)
-                            ? ""
-                            : ", and a Redis Cluster node without leases cannot be fenced")
+        if (isWritable(snapshot, group.primary())) {
+            return group.primary() + " accepts writes, and a Redis Cluster node cannot be fenced"
                     + " (hactl switchover " + group.name() + " --reason ... replaces it)";
         }
         if (acceptDataLoss) {
@@ -239,12 +227,6 @@ public final class ShardRules {
                     : migration
                             + ". If it is lost, make sure that it is stopped, run CLUSTER FAILOVER TAKEOVER on its most advanced"
                             + " replica, and then repair the slot with 'redis-cli --cluster fix'";
-        }
-        if (ShardElections.isLeased(snapshot)) {
-            return group.phase() instanceof Phase.Electing electing
-                    ? ShardElections.takeover(snapshot)
-                            .appendTo("the election of " + electing.candidate() + " may still succeed")
-                    : null;
         }
         return ShardElections.isPrimaryDown(snapshot)
                 ? null
@@ -280,11 +262,7 @@ public final class ShardRules {
                 return resharding;
             }
         }
-        String reason = ", the most advanced replica: the process of " + group.primary() + " has exited";
-        return ShardElections.selectCandidate(
-                snapshot,
-                sealing,
-                candidate -> ShardElections.startElection(snapshot, candidate, TargetRole.ELECT_FORCED, reason));
+        return ShardElections.selectCandidate(snapshot, sealing);
     }
 
     /** {@link Rule#MEMBER_JOINS} for a shard: a member joins once Redis Cluster has made it a replica. */

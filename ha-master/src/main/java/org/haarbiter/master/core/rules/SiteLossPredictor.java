@@ -8,7 +8,6 @@ import java.util.TreeSet;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.haarbiter.common.model.Problem;
-import org.haarbiter.common.model.ShardStatus;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.master.core.observed.EligibilityCheck;
 import org.haarbiter.master.core.observed.GroupSnapshot;
@@ -328,7 +327,7 @@ public final class SiteLossPredictor {
 
     // Redis Cluster.
 
-    /** Without leases the arbiter leaves an unreachable primary to Redis Cluster, which needs no master and ignores a pause. */
+    /** The arbiter leaves an unreachable primary to Redis Cluster, which needs no master and ignores a pause. */
     private SiteLossForecast withClusterFailover() {
         List<Member> candidates = replicas(replica -> after.runningReport(replica.name()) != null
                 && reportOf(replica.name()).isReplicating()
@@ -347,8 +346,7 @@ public final class SiteLossPredictor {
 
     /** Null unless the group is a shard whose cluster would lose its majority of primaries for good. All its shards then reject writes. */
     private @Nullable SiteLossForecast checkShardMajority() {
-        ShardStatus status = RedisClusterSnapshot.statusOf(primary);
-        if (status == null) {
+        if (RedisClusterSnapshot.statusOf(primary) == null) {
             return null;
         }
         RedisClusterSnapshot cluster = RedisClusterSnapshot.of(now);
@@ -357,14 +355,9 @@ public final class SiteLossPredictor {
         if (noMajority == null) {
             return null;
         }
-        String noTakeover =
-                masters.keepsQuorum(site) ? cluster.takeoverBlocker(status) : "the masters lose their quorum";
-        return noTakeover == null
-                ? null
-                : stops(
-                        "Redis Cluster loses its majority: " + noMajority + ". There is no automatic takeover: "
-                                + Problem.withPeriod(noTakeover),
-                        new Remedy("Spread the primaries over three sites, or adopt every shard with leases.", ""));
+        return stops(
+                "Redis Cluster loses its majority: " + noMajority + ". Only an operator can take over.",
+                new Remedy("Spread the primaries over three sites.", ""));
     }
 
     // Both cases.

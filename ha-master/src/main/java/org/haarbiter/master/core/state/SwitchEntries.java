@@ -295,7 +295,8 @@ public final class SwitchEntries {
             String group, long epoch, Phase.Electing election, String reason, long timestampMillis) implements AtEpoch {
         @Override
         public @Nullable GroupChange change(Group current, ClusterState state, long index) {
-            return current.phase().isSelectingCandidate() && election.competitor(state) == null
+            return (current.phase() instanceof Phase.Sealing || current.phase() instanceof Phase.Draining)
+                            && election.competitor(state) == null
                     ? GroupChange.of(current.withPhase(election), reason, "candidate", election.candidate())
                     : null;
         }

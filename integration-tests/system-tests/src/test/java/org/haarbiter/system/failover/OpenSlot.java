@@ -68,18 +68,6 @@ final class OpenSlot {
         moved += 10;
     }
 
-    /** Moves the other keys, and gives the slot to the target. */
-    void finish() {
-        while (moved < KEYS) {
-            moveKeys();
-        }
-        try (Jedis source = connect("a1");
-                Jedis target = connect("a2")) {
-            target.clusterSetSlotNode(SLOT, target.clusterMyId());
-            source.clusterSetSlotNode(SLOT, target.clusterMyId());
-        }
-    }
-
     /** Kills a shard's primary, and restarts it once the leader has decided to wait for it. */
     void restartPrimary(int shard) throws Exception {
         RedisServer node = cluster.node("a" + shard);

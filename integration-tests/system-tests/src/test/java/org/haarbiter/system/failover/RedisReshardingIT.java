@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** Primaries of a Redis Cluster without leases fail while a slot is migrated. Each test continues from the last. */
+/** Primaries of a Redis Cluster fail while a slot is migrated. Each test continues from the last. */
 @Tag("maintenance")
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class RedisReshardingIT {

@@ -19,12 +19,11 @@ import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.RedisServer;
 import org.haarbiter.testkit.ServerSpec;
 import org.haarbiter.testkit.TestAccount;
-import org.haarbiter.testkit.VirtualNetwork;
 import org.jspecify.annotations.Nullable;
 import redis.clients.jedis.Jedis;
 
 /**
- * A Redis Cluster of three shards on loopback addresses or in a virtual network, optionally with masters and agents. Shard N is the group {@code cache-N}, with the
+ * A Redis Cluster of three shards on loopback addresses, optionally with masters and agents. Shard N is the group {@code cache-N}, with the
  * primary {@code aN} and the replica {@code bN}. Each of three sites has one primary and another shard's replica. Not thread-safe.
  */
 public final class TestRedisCluster implements AutoCloseable {
@@ -42,24 +41,13 @@ public final class TestRedisCluster implements AutoCloseable {
     private static final List<String> HASH_TAGS = List.of("{b}", "{c}", "{a}");
 
     private final Path workDir;
-    private final @Nullable VirtualNetwork network;
     private final TreeMap<String, RedisServer> nodes = new TreeMap<>();
     private final List<AutoCloseable> resources = new ArrayList<>();
     private @Nullable ArbiterApi api;
 
     /** Starts nothing yet. */
     public TestRedisCluster(Path workDir) {
-        this(workDir, null);
-    }
-
-    /** Starts nothing yet. The network has one host for each node, and the host {@code m1} for the master; null for loopback addresses. */
-    public TestRedisCluster(Path workDir, @Nullable VirtualNetwork network) {
         this.workDir = workDir;
-        this.network = network;
-    }
-
-    private Host host(String name) {
-        return network == null ? Host.local() : network.host(name);
     }
 
     /** Starts the nodes with this {@code cluster-node-timeout}, and waits until each replica is in sync and known to all nodes. */
@@ -95,10 +83,8 @@ public final class TestRedisCluster implements AutoCloseable {
         awaitConverged();
     }
 
-    private void startNode(String name, String loopbackHost, int nodeTimeoutMillis) throws IOException {
-        String host = network == null ? loopbackHost : network.host(name).address();
+    private void startNode(String name, String host, int nodeTimeoutMillis) throws IOException {
         RedisServer node = new RedisServer(ServerSpec.of(name, new HostPort(host, PORT), nodes.size() + 1, workDir)
-                .withHost(host(name))
                 .withSettings(List.of(
                         "cluster-enabled yes",
                         "cluster-node-timeout " + nodeTimeoutMillis,
@@ -149,37 +135,13 @@ public final class TestRedisCluster implements AutoCloseable {
         }
         api = new ArbiterApi(masters.addresses(LoopbackMasters.ADMIN_PORT), Host.local());
 
-        startProcess("agents", "ha-agent", writeAgentSettings(masters.addresses(LoopbackMasters.AGENT_PORT), false));
+        startProcess("agents", "ha-agent", writeAgentSettings(masters.addresses(LoopbackMasters.AGENT_PORT)));
         for (int shard = 1; shard <= SHARDS; shard++) {
             awaitHealthy(shard, "a" + shard);
         }
     }
 
-    /** Starts one master, and an agent with leases on each node's host. Needs a virtual network. Adopts no shard. */
-    public void startArbiterWithLeases() throws IOException {
-        String host =
-                Objects.requireNonNull(network, "a virtual network").host("m1").address();
-        Path settings = Files.writeString(workDir.resolve("ha-master.yaml"), """
-                cluster-id: cache
-                name: m1
-                masters:
-                  m1: {raft: "HOST:17101", agents: "HOST:17201", admin: "HOST:17301", site: west}
-                data-directory: raft
-                audit-file: audit.jsonl
-                initial-settings:
-                  failover-cooldown: {initial-millis: 0}
-                  dns: {zone: db.test, port: 15353}
-                """.replace("HOST", host));
-        startProcess("m1", "ha-master", settings);
-        api = new ArbiterApi(List.of(new HostPort(host, 17_301)), host("m1"));
-
-        Path directory = writeAgentSettings(List.of(new HostPort(host, 17_201)), true);
-        for (String node : nodes.keySet()) {
-            startProcess(node, "ha-agent", directory.resolve(node + ".yaml"));
-        }
-    }
-
-    private Path writeAgentSettings(List<HostPort> masters, boolean leases) throws IOException {
+    private Path writeAgentSettings(List<HostPort> masters) throws IOException {
         Path directory = Files.createDirectories(workDir.resolve("agents"));
         Path credentials = workDir.resolve("credentials.yaml").toAbsolutePath();
         WorkDirectories.writeSecret(
@@ -200,7 +162,6 @@ public final class TestRedisCluster implements AutoCloseable {
                     engine: redis-cluster
                     server:
                       credentials-file: %s
-                      leases: %s
                     """.formatted(
                             group(shard),
                             node.name(),
@@ -209,8 +170,7 @@ public final class TestRedisCluster implements AutoCloseable {
                             node.address().host(),
                             masterList,
                             node.name(),
-                            credentials,
-                            leases));
+                            credentials));
         }
         return directory;
     }
@@ -218,7 +178,7 @@ public final class TestRedisCluster implements AutoCloseable {
     private void startProcess(String name, String program, Path settings) throws IOException {
         ChildProcess process = new ChildProcess(
                 name,
-                host(name),
+                Host.local(),
                 // At the masters' priority, or the agents would starve them on a small machine.
                 List.of(
                         "env",
@@ -276,7 +236,7 @@ public final class TestRedisCluster implements AutoCloseable {
 
     /** Runs {@code hactl} as an operator would. */
     public CommandOutput hactl(String... arguments) throws IOException, InterruptedException {
-        List<String> command = new ArrayList<>(host("m1").commandPrefix());
+        List<String> command = new ArrayList<>();
         command.add(Checkout.launcher("hactl"));
         command.addAll(List.of(arguments));
         ProcessBuilder builder = new ProcessBuilder(command);
