@@ -135,6 +135,7 @@ final class MemberProblemFinder {
         }
         boolean fixedByAdoption = lastReport != null
                 && !lastReport.report().protocol().streamed()
+                && !lastReport.report().protocol().electsPrimary()
                 && AdoptionCheck.FIXED_BY_ADOPTION.contains(problem.code());
         return fixedByAdoption
                 ? Problem.info(

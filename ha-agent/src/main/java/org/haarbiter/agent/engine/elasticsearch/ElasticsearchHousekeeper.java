@@ -388,7 +388,7 @@ final class ElasticsearchHousekeeper implements AutoCloseable {
                     "");
         } catch (HttpClientException e) {
             found.add(Problem.warning(
-                    ProblemCode.ES_INDEX_STATS_UNAVAILABLE,
+                    ProblemCode.SERVER_QUERY_FAILED,
                     "The agent cannot read the statistics of the indices: " + e.getMessage() + ".",
                     "Check the cluster's health and the privileges of the agent's role."));
             return List.of();

@@ -180,7 +180,7 @@ final class RedisClusterProbe extends RedisServerProbe {
         if ("yes".equals(config.get("cluster-allow-replica-migration"))) {
             problems.add(
                     Problem.warning(
-                            ProblemCode.REDIS_CLUSTER_UNSAFE_SETTING,
+                            ProblemCode.UNSAFE_SERVER_SETTING,
                             "cluster-allow-replica-migration is yes (must be no). Redis Cluster may move this node to another shard, while it stays in this group.",
                             "Run CONFIG SET cluster-allow-replica-migration no, and add the setting to the server's configuration file."));
         }
@@ -206,7 +206,7 @@ final class RedisClusterProbe extends RedisServerProbe {
         return "yes".equals(config.get("appendonly"))
                 ? null
                 : Problem.critical(
-                        ProblemCode.REDIS_CLUSTER_UNSAFE_SETTING,
+                        ProblemCode.UNSAFE_SERVER_SETTING,
                         "appendonly is no (must be yes). As a primary the node would come back from a quick restart empty or with an old snapshot, and its replicas would copy that.",
                         "Run CONFIG SET appendonly yes, and add the setting to the server's configuration file.");
     }

@@ -450,7 +450,7 @@ final class RedisConfigChecks {
             return configFile;
         } catch (IOException e) {
             found.add(Problem.warning(
-                    ProblemCode.REDIS_CONFIG_UNREADABLE,
+                    ProblemCode.SERVER_FILE_UNREADABLE,
                     "The agent cannot read " + file + " (" + ErrorText.of(e)
                             + "), so it cannot verify that the file has the line " + directive + ".",
                     "Let the agent's user read the file, or run the agent as the server's user."));

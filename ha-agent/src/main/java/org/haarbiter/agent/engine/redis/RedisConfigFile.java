@@ -150,7 +150,7 @@ final class RedisConfigFile {
     void checkRestartLoss(String version, String liveAppendonly, List<String> aclLines, List<Problem> found) {
         if (!liveAppendonly.isEmpty() && !liveAppendonly.equals(appendonly)) {
             found.add(Problem.warning(
-                    ProblemCode.REDIS_CONFIG_NOT_PERSISTED,
+                    ProblemCode.SETTING_NOT_PERSISTED,
                     "appendonly is " + liveAppendonly + ", but " + appendonly + " in " + file
                             + ". A restart would load other data, or none.",
                     liveAppendonly.equals("yes")
@@ -169,7 +169,7 @@ final class RedisConfigFile {
         }
         if (aclFileError != null) {
             found.add(Problem.info(
-                    ProblemCode.REDIS_CONFIG_UNREADABLE,
+                    ProblemCode.SERVER_FILE_UNREADABLE,
                     "The agent cannot read the aclfile (" + ErrorText.of(aclFileError)
                             + "), so it cannot verify that a restart keeps the accounts.",
                     "Let the agent's user read the file."));
@@ -183,7 +183,7 @@ final class RedisConfigFile {
                 .collect(Collectors.joining(", "));
         if (!lost.isEmpty()) {
             found.add(Problem.warning(
-                    ProblemCode.REDIS_CONFIG_NOT_PERSISTED,
+                    ProblemCode.SETTING_NOT_PERSISTED,
                     "A restart would lose these accounts, which are in no file: " + lost + ".",
                     aclFile != null
                             ? "Run ACL SAVE on this server."

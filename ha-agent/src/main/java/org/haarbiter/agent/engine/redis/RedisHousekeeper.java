@@ -373,7 +373,7 @@ final class RedisHousekeeper implements AutoCloseable {
         checksFailed = incompleteChecks < INCOMPLETE_CHECKS_THRESHOLD
                 ? null
                 : Problem.warning(
-                        ProblemCode.REDIS_CHECK_FAILED,
+                        ProblemCode.SERVER_QUERY_FAILED,
                         Problem.withPeriod("The agent cannot check " + String.join("; ", result.failures())),
                         "Fix the cause given in the error. The agent retries every 5 s.");
     }

@@ -345,7 +345,7 @@ final class RedisPreparer implements ServerPreparer {
             return !file(state).hasAll(adoptionLines(state));
         }
         if (!state.file().isEmpty() && !Files.isReadable(Path.of(state.file()))) {
-            // The operator maintains the file, perhaps in a container. The checks report REDIS_CONFIG_UNREADABLE.
+            // The operator maintains the file, perhaps in a container. The checks report SERVER_FILE_UNREADABLE.
             return false;
         }
         RedisConfigFile file = file(state);

@@ -76,7 +76,7 @@ class RedisConfigFileTest {
         Files.writeString(directory.resolve("users.acl"), "user default off\n");
         assertThat(losses(file("aclfile users.acl")))
                 .singleElement()
-                .returns(ProblemCode.REDIS_CONFIG_NOT_PERSISTED, Problem::code)
+                .returns(ProblemCode.SETTING_NOT_PERSISTED, Problem::code)
                 .asString()
                 .contains(": app.", "ACL SAVE");
     }
@@ -88,7 +88,7 @@ class RedisConfigFileTest {
         assertThat(file.replicaOf()).isEqualTo("127.0.0.1 1");
         assertThat(losses(file))
                 .singleElement()
-                .returns(ProblemCode.REDIS_CONFIG_UNREADABLE, Problem::code)
+                .returns(ProblemCode.SERVER_FILE_UNREADABLE, Problem::code)
                 .returns(Severity.INFO, Problem::severity);
     }
 }

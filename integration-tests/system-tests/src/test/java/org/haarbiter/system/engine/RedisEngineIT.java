@@ -227,13 +227,13 @@ class RedisEngineIT extends RedisContract {
             List<Problem> problems = node.await(
                             "accounts",
                             obs -> obs.problems().stream()
-                                    .anyMatch(problem -> problem.code() == ProblemCode.REDIS_CONFIG_NOT_PERSISTED
+                                    .anyMatch(problem -> problem.code() == ProblemCode.SETTING_NOT_PERSISTED
                                             && problem.toString().contains("ACL LIST")))
                     .problems();
             assertThat(problems)
-                    .anyMatch(problem -> problem.code() == ProblemCode.REDIS_CONFIG_NOT_PERSISTED
+                    .anyMatch(problem -> problem.code() == ProblemCode.SETTING_NOT_PERSISTED
                             && problem.toString().contains(": shop."))
-                    .anyMatch(problem -> problem.code() == ProblemCode.REDIS_CONFIG_NOT_PERSISTED
+                    .anyMatch(problem -> problem.code() == ProblemCode.SETTING_NOT_PERSISTED
                             && problem.toString().contains("appendonly is yes"))
                     .anyMatch(problem -> problem.code() == ProblemCode.REDIS_SENTINEL_ATTACHED
                             && problem.toString().contains("127.0."));
@@ -341,7 +341,7 @@ class RedisEngineIT extends RedisContract {
             assertThat(node.await("a failed check", obs -> !obs.problems().isEmpty())
                             .problems())
                     .singleElement()
-                    .returns(ProblemCode.REDIS_CHECK_FAILED, Problem::code)
+                    .returns(ProblemCode.SERVER_QUERY_FAILED, Problem::code)
                     .asString()
                     .contains("max number of clients");
         }
