@@ -13,7 +13,7 @@ metrics: "127.0.0.1:9101"
 
 timing: {profile: normal}           # the same as the masters'
 
-engine: redis-cluster               # Redis with 'cluster-enabled yes'
+engine: redis-cluster               # Redis with 'cluster-enabled yes'; experimental
 server:                             # 'socket' and 'tls' are as in ha-agent-redis.yaml
   credentials-file: /etc/ha-arbiter/agent-credentials.yaml          # 'user:' and 'password:', readable by its owner only
 

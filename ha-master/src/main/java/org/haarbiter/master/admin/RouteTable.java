@@ -37,6 +37,8 @@ final class RouteTable {
     static final String STATUS_PATH = "/v1/status";
     static final String COMMANDS_PATH = "/v1/commands";
 
+    private static final String CONSOLE_ONLY = " This route serves the console, and is experimental.";
+
     private static final QueryParameter LOCAL = QueryParameter.flag(
             "local", "Respond from this master's own state, which may be stale, even if it is not the leader.");
     private static final QueryParameter GROUP = QueryParameter.text("group", "Only this group.");
@@ -190,7 +192,8 @@ final class RouteTable {
             view(
                     "/v1/report",
                     ReportView.class,
-                    "Returns the write availability of groups and sites, the open problems and a capacity forecast.",
+                    "Returns the write availability of groups and sites, the open problems and a capacity forecast."
+                            + " The forecast is experimental.",
                     (backend, call) ->
                             backend.report(call.text(GROUP), call.text(SITE), call.number(SINCE), call.flag(LOCAL)),
                     GROUP,
@@ -214,14 +217,14 @@ final class RouteTable {
                     Access.VIEWER,
                     MastersView.class,
                     "Returns the masters as the named master sees them. Any other master returns 404 unless the request"
-                            + " has the header `" + LeaderProxy.PROXY_HEADER + ": 1`.",
+                            + " has the header `" + LeaderProxy.PROXY_HEADER + ": 1`." + CONSOLE_ONLY,
                     AdminHandlers::master),
             Route.get(
                     "/v1/clusters/{name}",
                     Access.VIEWER,
                     StatusView.class,
                     "Returns the status of another arbiter cluster. The cluster must be listed in `console.clusters`."
-                            + " The response is always compressed with gzip.",
+                            + " The response is always compressed with gzip." + CONSOLE_ONLY,
                     AdminHandlers::remoteCluster),
             Route.get(
                     "/v1/targets",
@@ -273,7 +276,7 @@ final class RouteTable {
                             AdminHandlers.SessionRequest.class,
                             CallerView.class,
                             "Logs a browser in by returning its token as a cookie. An empty token removes the cookie, with"
-                                    + " status 204.",
+                                    + " status 204." + CONSOLE_ONLY,
                             AdminHandlers::session)
                     .withResponse(204, Void.class),
             Route.get(
