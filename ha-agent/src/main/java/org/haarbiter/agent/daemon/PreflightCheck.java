@@ -222,7 +222,7 @@ final class PreflightCheck {
         return new Result("state-directory " + directory, problems);
     }
 
-    private static Result checkPort(String name, @Nullable HostPort address) {
+    static Result checkPort(String name, @Nullable HostPort address) {
         if (address == null) {
             return new Result(name + ": not configured", List.of());
         }

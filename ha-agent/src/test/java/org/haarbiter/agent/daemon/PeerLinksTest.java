@@ -2,6 +2,7 @@ package org.haarbiter.agent.daemon;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.time.Duration;
 import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -13,7 +14,10 @@ import org.haarbiter.common.model.Peer;
 import org.haarbiter.common.model.PeerLeaseRequest;
 import org.haarbiter.common.model.PeerLeaseResponse;
 import org.haarbiter.common.model.PeerList;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.net.FreeEndpoint;
+import org.haarbiter.common.polling.Eventually;
 import org.haarbiter.common.settings.Timing;
 import org.haarbiter.common.time.Ticker;
 import org.haarbiter.common.transport.AgentConnection;
@@ -89,6 +93,10 @@ class PeerLinksTest {
             links.probeHost("db1", new HostPort("localhost", primary.port()), responses::release);
             responses.acquire();
             assertThat(links.problems(false)).isEmpty();
+            Eventually.await("a primary reports the link", Duration.ofSeconds(30))
+                    .untilAsserted(() -> assertThat(links.problems(true))
+                            .extracting(Problem::code)
+                            .containsExactly(ProblemCode.PEER_LINK_DOWN));
         }
     }
 

@@ -2,13 +2,17 @@ package org.haarbiter.agent.daemon;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.io.IOException;
 import java.lang.reflect.Proxy;
+import java.net.InetSocketAddress;
+import java.net.Socket;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.common.model.AckStatus;
 import org.haarbiter.common.model.CheckResults;
+import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ReplicationStatus;
@@ -19,7 +23,7 @@ import org.junit.jupiter.api.Test;
 class PreflightCheckTest {
     private static final Problem INFO = Problem.info(ProblemCode.AGENT_RUNS_AS_ROOT, "Root.", "");
     private static final Problem WARNING = Problem.warning(ProblemCode.MISSING_PRIVILEGES, "Denied.", "Grant it.");
-    private static final Problem CRITICAL = Problem.critical(ProblemCode.PORT_UNAVAILABLE, "Taken.", "");
+    private static final Problem CRITICAL = Problem.critical(ProblemCode.DISK_FULL, "Full.", "");
 
     @Test
     void worstSeverityDeterminesExitCode() {
@@ -33,7 +37,7 @@ class PreflightCheckTest {
     void problemsAreListedWorstFirstWithTheirCodes() {
         assertThat(PreflightCheck.report(List.of(INFO, CRITICAL, WARNING.withSubject("db-1"))))
                 .containsExactly(
-                        "CRITICAL  Taken. [PORT_UNAVAILABLE]",
+                        "CRITICAL  Full. [DISK_FULL]",
                         "WARNING   db-1: Denied. Grant it. [MISSING_PRIVILEGES]",
                         "INFO      Root. [AGENT_RUNS_AS_ROOT]");
     }
@@ -58,5 +62,16 @@ class PreflightCheckTest {
 
         assertThat(result.problems()).containsExactly(WARNING, INFO);
         assertThat(result.summary()).startsWith("FAIL ");
+    }
+
+    @Test
+    void portThatIsBoundButNotListeningIsUnavailable() throws IOException {
+        try (Socket holder = new Socket()) {
+            holder.bind(new InetSocketAddress("127.0.0.1", 0));
+            assertThat(PreflightCheck.checkPort("metrics", new HostPort("127.0.0.1", holder.getLocalPort()))
+                            .problems())
+                    .extracting(Problem::code)
+                    .containsExactly(ProblemCode.PORT_UNAVAILABLE);
+        }
     }
 }

@@ -13,6 +13,8 @@ import org.haarbiter.agent.engine.ReplicationAccount;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.PasswordTask;
 import org.haarbiter.common.model.PasswordTask.Step;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.protocol.JoinRequest;
 import org.haarbiter.common.protocol.JoinResponse;
 import org.haarbiter.common.settings.Credentials;
@@ -91,6 +93,7 @@ class ReplicationPasswordKeeperTest {
         assertThat(reconnects).isEmpty();
         assertThat(task.confirmed()).isFalse();
         assertThat(String.valueOf(keeper.problem())).contains("replication is stopped");
+        assertThat(keeper.problem()).extracting(Problem::code).isEqualTo(ProblemCode.REPLICATION_PASSWORD_FAILED);
 
         server.channel = ManagedAccounts.Channel.CURRENT;
         pass(10);

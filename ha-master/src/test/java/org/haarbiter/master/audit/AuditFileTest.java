@@ -7,11 +7,15 @@ import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeMap;
 import java.util.stream.LongStream;
 import java.util.zip.GZIPOutputStream;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.polling.Eventually;
 import org.haarbiter.master.codec.StateCodec;
 import org.haarbiter.master.core.state.AuditEvent;
 import org.junit.jupiter.api.Test;
@@ -144,5 +148,17 @@ class AuditFileTest {
         assertThat(indexes(directory.resolve("audit.jsonl.1"))).hasSize(30);
         assertThat(directory.resolve("audit.jsonl.2.gz")).hasContent("newer");
         assertThat(directory.resolve("audit.jsonl.3")).hasContent("older");
+    }
+
+    @Test
+    void reportsAFileThatCannotBeWritten(@TempDir Path directory) throws IOException {
+        Path file = directory.resolve("audit.jsonl");
+        try (AuditFile audit = new AuditFile(file, MAX_BYTES, codec)) {
+            Files.deleteIfExists(file);
+            Files.createDirectory(file);
+            audit.offer(events(1));
+            Eventually.await("the failure", Duration.ofSeconds(30)).until(() -> audit.problem() != null);
+            assertThat(audit.problem()).extracting(Problem::code).isEqualTo(ProblemCode.AUDIT_LOG_UNWRITABLE);
+        }
     }
 }

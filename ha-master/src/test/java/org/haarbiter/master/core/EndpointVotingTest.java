@@ -9,6 +9,11 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.DnsRecordSpec;
+import org.haarbiter.common.api.DnsView;
+import org.haarbiter.common.api.MastersView;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.master.admin.MasterInfo;
+import org.haarbiter.master.admin.Views;
 import org.haarbiter.master.core.commands.CommandArguments;
 import org.haarbiter.master.core.endpoints.CheckedEndpoint;
 import org.haarbiter.master.core.endpoints.EndpointGroup;
@@ -34,6 +39,19 @@ import org.junit.jupiter.api.Test;
 /** Tests how m1, the leader of three masters, combines their votes on the endpoints a, b and c of the group web. */
 class EndpointVotingTest {
     private static final int HEARTBEAT_TIMEOUT_MILLIS = 200;
+
+    private static final MasterInfo MASTER_INFO = new MasterInfo(
+            "c",
+            "m1",
+            "m1",
+            1,
+            1,
+            List.of(),
+            new MastersView.Timestamps(0, 0),
+            new MasterInfo.Zone("db.example.", "", DnsView.Provider.NONE, List.of(), new TreeMap<>(), group -> null),
+            group -> null,
+            group -> List.of(),
+            List.of());
 
     private final Arbiter arbiter = new Arbiter(
             new RuleSettings(
@@ -385,5 +403,17 @@ class EndpointVotingTest {
         assertThat(arbiter.state().endpoints()).isEmpty();
         assertThat(submit(new AdminCommand.RemoveEndpoints("web", "ann", "old")).message())
                 .isEqualTo("no endpoint group 'web' (there is none)");
+    }
+
+    @Test
+    void statusShowsThatTheMastersDisagree() {
+        markAllHealthy();
+        report("m3", "a", "b");
+        assertThat(Views.status(arbiter, MASTER_INFO, List.of(), List.of(), nowNanos(), nowMillis)
+                        .problems())
+                .filteredOn(problem -> problem.code() == ProblemCode.ENDPOINT_CHECKS_DISAGREE)
+                .singleElement()
+                .asString()
+                .contains("about c", "m3: refused");
     }
 }

@@ -44,6 +44,8 @@ import org.haarbiter.common.join.JoinTransport;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MasterAddresses;
 import org.haarbiter.common.model.PasswordTask;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.Roster;
 import org.haarbiter.common.polling.Eventually;
 import org.haarbiter.common.protocol.FormatVersion;
@@ -402,6 +404,7 @@ class JoinPortIT {
             renewer.start();
             Eventually.await("a reported failure", TIMEOUT).until(() -> renewer.problem() != null);
             assertThat(renewer.problem()).asString().contains("revoked");
+            assertThat(renewer.problem()).extracting(Problem::code).isEqualTo(ProblemCode.TLS_RENEWAL_FAILED);
         }
         assertThatThrownBy(() -> enroll(token, "a", "a")).hasMessageContaining("this key is revoked");
 

@@ -8,6 +8,8 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.PeerLivenessReport;
@@ -59,6 +61,7 @@ class MassFailureTest extends TenGroupFixture {
         assertThat(advance(TIMEOUT_MILLIS + 500)).isEmpty();
         assertThat((arbiter.liveness().massFailureMessage() != null)).isTrue();
         assertThat(explain(0)).contains("6 of 10 primaries became unreachable at once", "none of m3 has confirmed yet");
+        assertThat(arbiter.fleetProblems()).extracting(Problem::code).contains(ProblemCode.MASS_FAILURE_SUSPECTED);
         reportFromPeer("m2", Set.of(), 16);
         assertThat(advance(STEP_MILLIS)).as("m2 is in the leader's site").isEmpty();
         reportFromPeer("m3", Set.of(primary(1)), 17);
@@ -116,6 +119,7 @@ class MassFailureTest extends TenGroupFixture {
         assertThat(arbiter.queuedSwitches()).isZero();
         assertThat(arbiter.decide("g0", nanos(), nowMillis)).isNull();
         assertThat(advance(STEP_MILLIS)).containsExactly("g5", "g0");
+        assertThat(arbiter.fleetProblems()).extracting(Problem::code).contains(ProblemCode.SWITCHES_QUEUED);
         assertThat(arbiter.inPriorityOrder(List.of("g1", "g0", "g5"))).containsExactly("g5", "g0", "g1");
     }
 

@@ -7,6 +7,8 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.polling.Eventually;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -21,6 +23,7 @@ class DiskCanaryTest {
         try (DiskCanary canary = new DiskCanary(data, 60_000, adopted::get)) {
             canary.start();
             await(() -> canary.unavailable() != null);
+            assertThat(canary.unavailable()).extracting(Problem::code).isEqualTo(ProblemCode.DISK_NOT_MONITORED);
             Files.createDirectory(data);
             await(() -> canary.unavailable() == null);
             assertThat(data).isEmptyDirectory();

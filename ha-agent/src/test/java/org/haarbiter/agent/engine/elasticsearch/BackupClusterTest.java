@@ -292,6 +292,41 @@ class BackupClusterTest {
         awaitMismatch("index app-writes-0 is missing");
     }
 
+    @Test
+    void reportsMissingAlias() {
+        backup.documents.clear();
+        await(observation -> has(observation.problems(), ProblemCode.ES_ALIAS_MISSING));
+    }
+
+    @Test
+    void reportsConsumerWithoutCheckpoint() {
+        await(observation -> has(observation.problems(), ProblemCode.ES_CHECKPOINT_STALE));
+    }
+
+    @Test
+    void reportsUnreadableCheckpoints() {
+        backup.forbidden.add("/ha-checkpoint/_search");
+        await(observation -> has(observation.problems(), ProblemCode.ES_CHECKPOINT_UNREADABLE));
+    }
+
+    @Test
+    void reportsIndexBlockOfFencedCluster() {
+        backup.blocks = """
+                {"global": {"6": {"levels": ["write"]}},
+                 "indices": {"app-writes-1": {"7": {"description": "index read (api)", "levels": ["read"]}}}}
+                """;
+        await(observation -> has(observation.problems(), ProblemCode.ES_INDEX_BLOCKED));
+    }
+
+    @Test
+    void reportsComparisonThatKeepsFailing() throws EngineException {
+        followUntilVerified();
+        primary.close();
+        Eventually.await("30 s of failed comparisons", TIMEOUT.plusSeconds(30))
+                .pollInterval(Duration.ofMillis(500))
+                .until(() -> has(engine.observe(TIMEOUT).problems(), ProblemCode.ES_COMPARISON_FAILING));
+    }
+
     private void manageFirstIndex() throws EngineException {
         primary.managed.add("app-writes-1");
         backup.managed.add("app-writes-1");

@@ -64,6 +64,12 @@ final class FakeElasticsearchCluster implements AutoCloseable {
     /** Runs before the response to each alias change. */
     volatile Runnable onAliasChange = () -> {};
 
+    /** The {@code blocks} of the cluster state, as JSON. */
+    volatile String blocks = "{}";
+
+    /** The paths whose requests get the status 403. */
+    final Set<String> forbidden = new ConcurrentSkipListSet<>();
+
     final AtomicInteger policyReads = new AtomicInteger();
     final AtomicInteger aliasReads = new AtomicInteger();
     volatile String indexUuid = "first";
@@ -98,7 +104,8 @@ final class FakeElasticsearchCluster implements AutoCloseable {
                     .asText(incarnation);
         }
         byte[] response = responseBody(exchange.getRequestURI().getPath(), body).getBytes(StandardCharsets.UTF_8);
-        exchange.sendResponseHeaders(200, response.length);
+        exchange.sendResponseHeaders(
+                forbidden.contains(exchange.getRequestURI().getPath()) ? 403 : 200, response.length);
         exchange.getResponseBody().write(response);
         exchange.close();
     }
@@ -112,7 +119,8 @@ final class FakeElasticsearchCluster implements AutoCloseable {
             return "{\"metadata\":{\"indices\":" + jsonByIndex(documents, this::metadata) + "}}";
         }
         if (path.startsWith("/_cluster/state")) {
-            return "{\"cluster_uuid\":\"uuid\",\"master_node\":\"id-1\",\"nodes\":{\"id-1\":{\"name\":\"node-1\",\"ephemeral_id\":\"start-1\"}}}";
+            return "{\"blocks\":" + blocks
+                    + ",\"cluster_uuid\":\"uuid\",\"master_node\":\"id-1\",\"nodes\":{\"id-1\":{\"name\":\"node-1\",\"ephemeral_id\":\"start-1\"}}}";
         }
         if (path.equals("/_cluster/settings")) {
             return "{\"transient\":{\"" + ElasticsearchClusterState.INCARNATION + "\":\"" + incarnation

@@ -7,6 +7,8 @@ import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.util.Objects;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ReplicaConnections;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.common.model.position.ReplicationProtocol;
@@ -134,5 +136,17 @@ class ServerInfoTest {
         assertThat(info.replicas(2).connections())
                 .extracting(ReplicaConnections.Connection::address)
                 .containsExactly("10.0.1.22:6379");
+    }
+
+    @Test
+    void failedSnapshotOfAReplicaIsReportedIfItWouldStopWrites() throws IOException {
+        ServerInfo info = ServerInfo.parse(
+                fixture("replica.info").replace("rdb_last_bgsave_status:ok", "rdb_last_bgsave_status:err"));
+        LiveSettings stopping = new LiveSettings(0, 10, 1, true, "3600 1", "everysec", false);
+        LiveSettings continuing = new LiveSettings(0, 10, 1, false, "3600 1", "everysec", false);
+        assertThat(RedisProbe.stateProblems(info, stopping, 0, true))
+                .extracting(Problem::code)
+                .containsExactly(ProblemCode.REDIS_SNAPSHOT_FAILING);
+        assertThat(RedisProbe.stateProblems(info, continuing, 0, true)).isEmpty();
     }
 }

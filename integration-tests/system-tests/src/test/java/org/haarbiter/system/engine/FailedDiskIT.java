@@ -6,6 +6,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import org.haarbiter.agent.engine.disk.DiskCanary;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.system.RootPrivileges;
 import org.haarbiter.testkit.LoopbackDisk;
 import org.haarbiter.testkit.Polling;
@@ -35,6 +37,17 @@ class FailedDiskIT {
             remount(data, "rw");
             disk.fail();
             awaitFailure(data);
+        }
+    }
+
+    @Test
+    void rootAgentOfAnotherUsersServerIsReported(@TempDir Path data) throws Exception {
+        RootPrivileges.assumeRoot("change a directory's owner");
+        Files.setAttribute(data, "unix:uid", 65_534);
+        try (DiskCanary canary = new DiskCanary(data, 60_000, () -> true)) {
+            canary.start();
+            Polling.await("the owner is checked", TIMEOUT).until(() -> canary.rootProblem() != null);
+            assertThat(canary.rootProblem()).extracting(Problem::code).isEqualTo(ProblemCode.AGENT_RUNS_AS_ROOT);
         }
     }
 

@@ -7,6 +7,8 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.io.IOException;
 import java.io.RandomAccessFile;
+import java.net.InetAddress;
+import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
@@ -1569,5 +1571,29 @@ abstract class MariadbContract extends SqlContract {
         replica.await("the backlog", obs -> obs.receiving() && obs.received().equals(written));
         assertThat(accounts.channel()).isEqualTo(ManagedAccounts.Channel.CURRENT);
         assertThat(rows(replica)).doesNotContain(2L);
+    }
+
+    @Test
+    void reportsFailingReceiverAndExternalChannel() throws Exception {
+        startReplicatingPair();
+        EngineNode<SqlServer> replica = nodes.get(1);
+        replica.server.executeAsRoot("CHANGE MASTER 'ext' TO MASTER_HOST='127.0.0.1', MASTER_PORT=1");
+        nodes.get(0).server.kill9();
+        awaitProblem(replica, ProblemCode.REPLICATION_ERROR, "The receiver thread");
+        awaitProblem(replica, ProblemCode.EXTERNAL_CHANNEL_CONFLICT, "gtid_ignore_duplicates");
+        awaitProblem(replica, ProblemCode.EXTERNAL_CHANNEL_STOPPED, "Channel ext");
+    }
+
+    @Test
+    void reportsBackupPortInUse() throws Exception {
+        startNodes(1);
+        SqlServer server = nodes.get(0).server;
+        nodes.get(0).close();
+        int port = defaultSettings(server, workDir).rebuild().backupPort();
+        try (ServerSocket holder =
+                new ServerSocket(port, 1, InetAddress.getByName(server.address().host()))) {
+            nodes.set(0, newNode(server, TestAccount.AGENT.password()));
+            awaitProblem(nodes.get(0), ProblemCode.BACKUP_PORT_UNAVAILABLE, ":" + holder.getLocalPort());
+        }
     }
 }

@@ -493,6 +493,15 @@ class MysqlEngineIT extends SqlContract {
                 obs -> obs.fullResponse() && !obs.relayLogGeneration().equals(before));
     }
 
+    @Test
+    void reportsReplicaWithoutAutoPosition() throws Exception {
+        startLosslessGroup(2);
+        EngineNode<SqlServer> replica = nodes.get(1);
+        replica.server.executeAsRoot("STOP REPLICA", "CHANGE REPLICATION SOURCE TO SOURCE_AUTO_POSITION=0");
+        applyRemedy(replica.server, awaitProblem(replica, ProblemCode.GTID_DISABLED, "SOURCE_AUTO_POSITION"));
+        replica.await("no problem", obs -> !hasProblem(obs, ProblemCode.GTID_DISABLED));
+    }
+
     @Override
     boolean detectsUnsavedSettings() {
         return false;

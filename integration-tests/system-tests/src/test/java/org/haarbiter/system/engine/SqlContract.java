@@ -1473,6 +1473,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
                 writes.add(CompletableFuture.runAsync(() -> writeWithRetries(primary, row), clients));
             }
             primary.awaitState(ServerState.REJECTING);
+            awaitProblem(primary, ProblemCode.MAX_CONNECTIONS_RAISED, "max_connections");
             replica.server.restart();
             replica.awaitState(ServerState.RUNNING);
             replica.engine.follow(new FollowRequest(primary.server.address(), true), EngineNode.TIMEOUT);

@@ -92,7 +92,12 @@ final class StuckDumpThreadResolver {
     /** The problem of a stuck dump thread; null if there is nothing to report. */
     @Nullable
     Problem problem() {
-        return stuckProbes > 2
+        return problemAfter(stuckProbes);
+    }
+
+    /** The problem after this many consecutive probes with an exiting thread; null until one unblocking has failed. */
+    static @Nullable Problem problemAfter(int probes) {
+        return probes > 2
                 ? Problem.critical(
                         ProblemCode.BINLOG_DUMP_THREAD_STUCK,
                         "A binary log dump thread does not exit, and keeps its replica from connecting.",

@@ -9,6 +9,7 @@ import org.haarbiter.agent.engine.ServerCommands;
 import org.haarbiter.agent.engine.mysql.client.RebuildSettings;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
 import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -33,6 +34,7 @@ class ExternalToolsTest {
         install("mariadb-binlog");
         assertThat(problem(SqlDialect.MARIADB, 7404)).asString().contains("cannot find mariadb-backup, mbstream.");
         assertThat(problem(SqlDialect.MYSQL, 0)).asString().contains("cannot find mysqlbinlog.");
+        assertThat(problem(SqlDialect.MYSQL, 0)).extracting(Problem::code).isEqualTo(ProblemCode.REBUILD_TOOL_MISSING);
         assertThat(problem(SqlDialect.MARIADB, 0)).as("not set up for rebuilds").isNull();
 
         install("mariadb-backup");
