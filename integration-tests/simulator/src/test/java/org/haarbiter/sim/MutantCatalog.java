@@ -833,6 +833,21 @@ final class MutantCatalog {
                     "group.parsedMinPosition().union(source.received);",
                     "group.parsedMinPosition();"),
             scenarioMutant(
+                    "the log omits the server ID with which a primary was selected",
+                    master("state/SwitchEntries"),
+                    "serverIds.withPrimary(candidate, writerId, target, current.protocol())",
+                    "serverIds"),
+            scenarioMutant(
+                    "the log forgets a member's writes when a copy with its server ID is promoted",
+                    master("state/ServerIdHistory"),
+                    "ofId.intersect(kind.parse(end))",
+                    "none"),
+            scenarioMutant(
+                    "a copy of the primary counts as a writer of the primary's server ID",
+                    master("state/ServerIdHistory"),
+                    "!serverId.equals(serverIds.get(primary))",
+                    "true"),
+            scenarioMutant(
                     "the goal repeats the required acks of a reported drift",
                     master("rules/GoalPlanner"),
                     "int requiredAcks = requiredAcks(group, lastReport, reports, history, settings);",
