@@ -15,7 +15,7 @@ import org.haarbiter.master.core.endpoints.CheckedEndpoint;
 import org.haarbiter.master.core.endpoints.EndpointGroup;
 import org.haarbiter.master.core.endpoints.EndpointReport;
 import org.haarbiter.master.core.endpoints.EndpointWeights;
-import org.haarbiter.master.core.rules.Remedy;
+import org.haarbiter.master.core.rules.verdict.Remedy;
 import org.jspecify.annotations.Nullable;
 
 /** Builds the API view of an endpoint group. Must be used on the arbiter's thread. */

@@ -12,7 +12,7 @@ import org.haarbiter.common.api.MasterView;
 import org.haarbiter.common.api.MastersView;
 import org.haarbiter.common.api.WhyView;
 import org.haarbiter.common.model.Problem;
-import org.haarbiter.master.core.rules.MasterPlacement;
+import org.haarbiter.master.core.rules.forecast.MasterPlacement;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -8,7 +8,7 @@ import org.haarbiter.master.core.observed.MemberClock;
 import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.Explanation;
-import org.haarbiter.master.core.rules.Remedy;
+import org.haarbiter.master.core.rules.verdict.Remedy;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Phase;
 

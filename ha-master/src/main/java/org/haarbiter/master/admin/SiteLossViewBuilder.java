@@ -7,9 +7,9 @@ import org.haarbiter.common.api.SiteLossView;
 import org.haarbiter.common.model.text.EnumLabels;
 import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.observed.GroupSnapshot;
-import org.haarbiter.master.core.rules.MasterPlacement;
-import org.haarbiter.master.core.rules.SiteLossForecast;
-import org.haarbiter.master.core.rules.SiteLossPredictor;
+import org.haarbiter.master.core.rules.forecast.MasterPlacement;
+import org.haarbiter.master.core.rules.forecast.SiteLossForecast;
+import org.haarbiter.master.core.rules.forecast.SiteLossPredictor;
 import org.haarbiter.master.core.state.Group;
 
 /** Collects the forecasts for the loss of one site, a group at a time, so that the leader can decide in between. Not thread-safe. */

@@ -6,7 +6,7 @@ import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.MemberClock;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.observed.RuleSettings;
-import org.haarbiter.master.core.rules.EvacuationRules;
+import org.haarbiter.master.core.rules.switchover.EvacuationRules;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Phase;
 

@@ -37,7 +37,7 @@ import org.haarbiter.master.core.commands.CommandTable;
 import org.haarbiter.master.core.observed.PeerLivenessReport;
 import org.haarbiter.master.core.observed.PeerLivenessReport.MemberName;
 import org.haarbiter.master.core.observed.RuleSettings;
-import org.haarbiter.master.core.rules.CommandOutcome;
+import org.haarbiter.master.core.rules.verdict.CommandOutcome;
 import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Group;

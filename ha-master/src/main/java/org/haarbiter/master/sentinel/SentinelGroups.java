@@ -12,7 +12,7 @@ import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.time.Ticker;
 import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.observed.ReceivedReport;
-import org.haarbiter.master.core.rules.Readiness;
+import org.haarbiter.master.core.rules.failover.Readiness;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Phase;

@@ -25,7 +25,7 @@ import org.haarbiter.master.core.observed.HookTimeouts;
 import org.haarbiter.master.core.observed.MassFailureSettings;
 import org.haarbiter.master.core.observed.QuorumLossPolicy;
 import org.haarbiter.master.core.observed.RuleSettings;
-import org.haarbiter.master.core.rules.CommandOutcome;
+import org.haarbiter.master.core.rules.verdict.CommandOutcome;
 import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Invariants;

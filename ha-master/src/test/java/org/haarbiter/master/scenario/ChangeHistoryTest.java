@@ -18,7 +18,7 @@ import org.haarbiter.master.core.commands.CommandArguments;
 import org.haarbiter.master.core.endpoints.EndpointGroup;
 import org.haarbiter.master.core.endpoints.EndpointGroupFixture;
 import org.haarbiter.master.core.observed.PeerLivenessReport.MemberName;
-import org.haarbiter.master.core.rules.CommandOutcome;
+import org.haarbiter.master.core.rules.verdict.CommandOutcome;
 import org.haarbiter.master.core.state.Change;
 import org.haarbiter.master.core.state.ChangeHistory;
 import org.haarbiter.master.core.state.FleetEntries;

@@ -18,7 +18,7 @@ import org.haarbiter.master.core.HeartbeatResponder;
 import org.haarbiter.master.core.enrollment.Enrollments;
 import org.haarbiter.master.core.observed.PeerLivenessReport.MemberName;
 import org.haarbiter.master.core.observed.RuleSettings;
-import org.haarbiter.master.core.rules.ShardRules;
+import org.haarbiter.master.core.rules.shards.ShardRules;
 import org.haarbiter.master.core.state.EnrollmentEntries;
 import org.haarbiter.master.core.state.LogEntry;
 import org.haarbiter.master.core.state.Member;

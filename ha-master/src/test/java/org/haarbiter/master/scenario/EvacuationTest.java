@@ -9,7 +9,7 @@ import java.util.TreeSet;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.SiteSpec;
 import org.haarbiter.master.core.Arbiter;
-import org.haarbiter.master.core.rules.CommandOutcome;
+import org.haarbiter.master.core.rules.verdict.CommandOutcome;
 import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Evacuation;
 import org.haarbiter.master.core.state.Group;

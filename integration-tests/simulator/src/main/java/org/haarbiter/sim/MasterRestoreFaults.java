@@ -3,8 +3,8 @@ package org.haarbiter.sim;
 import java.util.List;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.model.EpochStamp;
-import org.haarbiter.master.core.rules.CommandOutcome;
 import org.haarbiter.master.core.rules.Rule;
+import org.haarbiter.master.core.rules.verdict.CommandOutcome;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Group;
 

@@ -3,7 +3,7 @@ package org.haarbiter.sim;
 import java.util.Objects;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.master.core.observed.RebuildLimits;
-import org.haarbiter.master.core.rules.RebuildRules;
+import org.haarbiter.master.core.rules.membership.RebuildRules;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.MembershipStatus;

@@ -19,7 +19,7 @@ import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.PeerLivenessReport;
 import org.haarbiter.master.core.observed.PeerLivenessReport.MemberName;
 import org.haarbiter.master.core.observed.ReceivedReport;
-import org.haarbiter.master.core.rules.CommandOutcome;
+import org.haarbiter.master.core.rules.verdict.CommandOutcome;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.DnsEntries;
 import org.haarbiter.master.core.state.Group;

@@ -6,7 +6,7 @@ import static org.haarbiter.sim.WithoutMastersTest.run;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.master.core.observed.QuorumLossPolicy;
-import org.haarbiter.master.core.rules.TransitionEffects;
+import org.haarbiter.master.core.rules.goals.TransitionEffects;
 import org.haarbiter.master.core.state.Durability;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;

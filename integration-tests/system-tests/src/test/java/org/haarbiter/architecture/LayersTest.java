@@ -35,7 +35,7 @@ import org.haarbiter.master.core.state.ClusterState;
         importOptions = {ImportOption.DoNotIncludeTests.class, LayersTest.DoNotIncludeTestJars.class})
 @ArchTag("ci")
 class LayersTest {
-    private static final String RULES = "org.haarbiter.master.core.rules";
+    private static final String RULES = "org.haarbiter.master.core.rules..";
     private static final String ENDPOINTS = "org.haarbiter.master.core.endpoints";
     private static final String REPORTS = "org.haarbiter.master.core.reports";
     private static final String ENROLLMENT = "org.haarbiter.master.core.enrollment";
@@ -97,7 +97,7 @@ class LayersTest {
     @ArchTest
     static final ArchRule DECISIONS_DO_NOT_READ_PROBLEMS = noClasses()
             .that()
-            .resideInAnyPackage("org.haarbiter.master.core.rules..", "org.haarbiter.master.core.state..")
+            .resideInAnyPackage(RULES, "org.haarbiter.master.core.state..")
             .should()
             .accessTargetWhere(targetOwner(type(MemberReport.class)).and(target(name("problems"))))
             .because(
@@ -309,7 +309,7 @@ class LayersTest {
     static final ArchRule NO_CYCLES_AMONG_RULES = slices().assignedFrom(new SliceAssignment() {
                 @Override
                 public SliceIdentifier getIdentifierOf(JavaClass type) {
-                    return type.getPackageName().equals(RULES)
+                    return resideInAnyPackage(RULES).test(type)
                             ? SliceIdentifier.of(type.getName().split("\\$", -1)[0])
                             : SliceIdentifier.ignore();
                 }

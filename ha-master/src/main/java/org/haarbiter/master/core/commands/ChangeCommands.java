@@ -11,7 +11,7 @@ import org.haarbiter.common.api.PolicyPatch;
 import org.haarbiter.common.api.TrafficClassSpec;
 import org.haarbiter.common.model.DurationFormat;
 import org.haarbiter.master.core.endpoints.CheckedEndpoint;
-import org.haarbiter.master.core.rules.CommandOutcome;
+import org.haarbiter.master.core.rules.verdict.CommandOutcome;
 import org.haarbiter.master.core.state.Change;
 import org.haarbiter.master.core.state.ChangeEntries;
 import org.haarbiter.master.core.state.ClusterState;

@@ -4,7 +4,7 @@ import static org.haarbiter.master.core.commands.EnrollmentCommands.require;
 
 import java.util.TreeMap;
 import org.haarbiter.common.api.AdminCommand;
-import org.haarbiter.master.core.rules.CommandOutcome;
+import org.haarbiter.master.core.rules.verdict.CommandOutcome;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.ConfigEntries;
 import org.haarbiter.master.core.state.Configuration;

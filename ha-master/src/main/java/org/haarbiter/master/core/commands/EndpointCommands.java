@@ -4,7 +4,7 @@ import java.util.Objects;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.master.core.endpoints.CheckedEndpoint;
 import org.haarbiter.master.core.endpoints.EndpointGroup;
-import org.haarbiter.master.core.rules.CommandOutcome;
+import org.haarbiter.master.core.rules.verdict.CommandOutcome;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.DnsEntries;
 import org.haarbiter.master.core.state.DnsNameConflicts;

@@ -6,7 +6,7 @@ import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.model.NameSyntax;
 import org.haarbiter.master.core.enrollment.Enrollments;
 import org.haarbiter.master.core.enrollment.GroupPassword;
-import org.haarbiter.master.core.rules.CommandOutcome;
+import org.haarbiter.master.core.rules.verdict.CommandOutcome;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.EnrollmentEntries;
 import org.haarbiter.master.core.state.Group;

@@ -4,7 +4,7 @@ import java.util.Objects;
 import java.util.TreeSet;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.model.DurationFormat;
-import org.haarbiter.master.core.rules.CommandOutcome;
+import org.haarbiter.master.core.rules.verdict.CommandOutcome;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Evacuation;
 import org.haarbiter.master.core.state.FleetEntries;

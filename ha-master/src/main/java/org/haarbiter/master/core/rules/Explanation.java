@@ -3,6 +3,8 @@ package org.haarbiter.master.core.rules;
 import java.util.ArrayList;
 import java.util.List;
 import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.rules.verdict.Remedy;
+import org.haarbiter.master.core.rules.verdict.Verdict;
 
 /**
  * One rule's current verdict on a group.

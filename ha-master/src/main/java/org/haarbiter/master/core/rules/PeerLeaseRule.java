@@ -5,8 +5,9 @@ import java.util.TreeSet;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.QuorumLossPolicy;
 import org.haarbiter.master.core.observed.ReceivedReport;
-import org.haarbiter.master.core.rules.Verdict.Fire;
-import org.haarbiter.master.core.rules.Verdict.Skip;
+import org.haarbiter.master.core.rules.verdict.Verdict;
+import org.haarbiter.master.core.rules.verdict.Verdict.Fire;
+import org.haarbiter.master.core.rules.verdict.Verdict.Skip;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.PolicyEntries.PeersChanged;
 

@@ -6,8 +6,10 @@ import org.haarbiter.master.core.observed.HighWaterMarks;
 import org.haarbiter.master.core.observed.MemberClock;
 import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
-import org.haarbiter.master.core.rules.Verdict.Block;
-import org.haarbiter.master.core.rules.Verdict.Skip;
+import org.haarbiter.master.core.rules.failover.FailoverInitiator;
+import org.haarbiter.master.core.rules.verdict.Verdict;
+import org.haarbiter.master.core.rules.verdict.Verdict.Block;
+import org.haarbiter.master.core.rules.verdict.Verdict.Skip;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Trigger;
 

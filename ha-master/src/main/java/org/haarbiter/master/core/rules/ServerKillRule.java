@@ -3,8 +3,9 @@ package org.haarbiter.master.core.rules;
 import java.util.SortedMap;
 import org.haarbiter.common.model.ServerKill;
 import org.haarbiter.master.core.observed.GroupSnapshot;
-import org.haarbiter.master.core.rules.Verdict.Fire;
-import org.haarbiter.master.core.rules.Verdict.Skip;
+import org.haarbiter.master.core.rules.verdict.Verdict;
+import org.haarbiter.master.core.rules.verdict.Verdict.Fire;
+import org.haarbiter.master.core.rules.verdict.Verdict.Skip;
 import org.haarbiter.master.core.state.MemberEntries.ServerKilled;
 
 /** Records the kills that agents report. It precedes the rules of a switch and of a pause, which may block indefinitely. Stateless. */

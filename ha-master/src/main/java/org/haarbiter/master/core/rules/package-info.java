@@ -1,4 +1,4 @@
-/** The arbiter's automatic actions: the table of rules, and the checks of each rule. */
+/** The arbiter's automatic actions: the table of rules, and the rules that belong to no single subpackage. */
 @NullMarked
 package org.haarbiter.master.core.rules;
 

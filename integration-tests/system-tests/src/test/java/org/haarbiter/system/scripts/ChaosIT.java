@@ -101,7 +101,7 @@ class ChaosIT {
         // The replica's last report is a second defence, which fails only if a probe happens to see the server
         // starting.
         classes.putAll(MutantRunner.classesOf(
-                "ha-master/src/main/java/org/haarbiter/master/core/rules/LosslessProof.java",
+                "ha-master/src/main/java/org/haarbiter/master/core/rules/selection/LosslessProof.java",
                 "outOfSyncAndAhead(snapshot, sealed);",
                 "null;"));
         assertThat(runWithClasses(classes, EXITED_REPLICA)).contains("LOST: ", "FALSE_CLAIM: ");

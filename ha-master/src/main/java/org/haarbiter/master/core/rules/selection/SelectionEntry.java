@@ -1,0 +1,98 @@
+package org.haarbiter.master.core.rules.selection;
+
+import java.util.List;
+import java.util.SortedSet;
+import java.util.TreeSet;
+import java.util.stream.Stream;
+import org.haarbiter.common.model.Proof;
+import org.haarbiter.common.model.position.Position;
+import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.rules.acks.SyncSetPlanner;
+import org.haarbiter.master.core.rules.verdict.Verdict.Fire;
+import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.Phase;
+import org.haarbiter.master.core.state.SwitchEntries.CandidateSelected;
+
+/** Builds the log entry that selects a primary, with the members that may keep replicating. Stateless. */
+public final class SelectionEntry {
+    private SelectionEntry() {}
+
+    /**
+     * The entry that selects a candidate.
+     *
+     * @param targetPosition what the candidate must apply before it becomes writable
+     * @param sealed the replicas whose positions are final. The others stop counting (model rule {@code DROP_UNSEALED})
+     */
+    public static Fire select(
+            GroupSnapshot snapshot,
+            ReceivedReport candidate,
+            Position targetPosition,
+            List<ReceivedReport> sealed,
+            Proof proof) {
+        Group group = snapshot.adopted();
+        TreeSet<String> compatible = new TreeSet<>();
+        // A primary's replicas cannot be ahead of it unless it has lost data. For any other candidate, only sealed
+        // positions count. A restarted SQL server may have been restored unnoticed.
+        boolean primaryKeepsAll = candidate.report().member().equals(group.primary())
+                && targetPosition.covers(candidate.received())
+                && !(group.protocol().gtidBased() && candidate.wasRestarted(group))
+                && (candidate.data().isComplete() || candidate.report().data().lostMillis() == 0);
+        if (primaryKeepsAll || group.phase() instanceof Phase.Draining) {
+            group.replicas().forEach(m -> compatible.add(m.name()));
+        } else {
+            sealed.stream()
+                    .filter(r -> targetPosition.covers(group.committedPart(r.received())))
+                    .forEach(r -> compatible.add(r.report().member()));
+        }
+        if (group.phase() instanceof Phase.Sealing sealing && sealing.catchUp() != null) {
+            updateCompatible(group, sealing.catchUp(), targetPosition, compatible);
+        }
+        Proof explained = proof.append(
+                CandidateRanking.describePreference(snapshot, candidate.report().member()));
+        return new Fire(
+                new CandidateSelected(
+                        group.name(),
+                        group.epoch(),
+                        candidate.report().member(),
+                        candidate.report().instance(),
+                        candidate.report().serverId(),
+                        0,
+                        targetPosition.toString(),
+                        earlierHistories(snapshot, candidate, targetPosition, compatible),
+                        compatible,
+                        SyncSetPlanner.atSelection(snapshot, candidate.report().member(), compatible, sealed),
+                        explained,
+                        snapshot.observations().phaseMicros(),
+                        snapshot.evidence(),
+                        snapshot.timestampMillis()),
+                candidate.report().member() + " is selected: " + explained.explanation());
+    }
+
+    /** See {@link Group.PrimaryTerm#earlierHistories}. */
+    private static List<String> earlierHistories(
+            GroupSnapshot snapshot, ReceivedReport candidate, Position target, SortedSet<String> compatible) {
+        if (!snapshot.adopted().protocol().resyncsAutomatically()) {
+            return List.of();
+        }
+        // The candidate's position before its restart stands in for the replicas that have not reported.
+        Stream<ReceivedReport> replicas = snapshot.reports().values().stream()
+                .filter(replica -> compatible.contains(replica.report().member()));
+        return Stream.concat(Stream.of(candidate), replicas)
+                .map(ReceivedReport::comparablePosition)
+                .filter(position -> !position.isEmpty() && !PositionComparison.shareHistory(target, position))
+                .map(Position::toString)
+                .distinct()
+                .toList();
+    }
+
+    /** Corrects which members are compatible with a candidate. One that was catching up may have more than it has reported. */
+    private static void updateCompatible(
+            Group group, Phase.CatchUp catchUp, Position candidate, SortedSet<String> compatible) {
+        if (candidate.covers(group.protocol().parse(catchUp.position()))) {
+            compatible.addAll(catchUp.replicas());
+        } else {
+            compatible.removeAll(catchUp.replicas());
+        }
+    }
+}

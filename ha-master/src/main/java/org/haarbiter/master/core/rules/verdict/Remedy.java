@@ -1,0 +1,58 @@
+package org.haarbiter.master.core.rules.verdict;
+
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.Severity;
+import org.haarbiter.master.core.observed.GroupSnapshot;
+
+/**
+ * What an operator can do about a rule that blocks.
+ *
+ * @param text complete sentences; commands in them have group, member and {@code --reason ...}, so that they can be pasted. Empty if
+ *     there is nothing to do
+ * @param command the arguments of the {@code hactl} command in the remedy, as in {@link Problem#command}; empty if there is none
+ */
+public record Remedy(String text, String command) {
+    /** There is nothing to do. */
+    public static final Remedy NONE = new Remedy("", "");
+
+    /** The remedy and command of a problem. */
+    public static Remedy of(Problem problem) {
+        return new Remedy(problem.remedy(), problem.command());
+    }
+
+    /**
+     * A remedy that runs one command.
+     *
+     * @param purpose the start of the sentence, such as {@code To end the pause}
+     * @param command the arguments of {@code hactl}, without {@code --reason}
+     */
+    public static Remedy run(String purpose, String command) {
+        return new Remedy(purpose + ", run 'hactl " + command + " --reason ...'.", command);
+    }
+
+    /** True if the remedy's command may lose acknowledged writes. */
+    public boolean acceptsDataLoss() {
+        return command.endsWith(" --accept-data-loss");
+    }
+
+    /** A problem without a subject that has this remedy and command. */
+    public Problem problem(ProblemCode code, Severity severity, String message) {
+        return new Problem(code, severity, "", message, text, command);
+    }
+
+    /** This remedy, preceded by another sentence. */
+    public Remedy precededBy(String message) {
+        return new Remedy(appendTo(message), command);
+    }
+
+    /** The message, followed by the remedy. */
+    public String appendTo(String message) {
+        return text.isEmpty() ? message : Problem.withPeriod(message) + " " + text;
+    }
+
+    /** The remedy for a member whose agent reports a new address. */
+    public static Remedy confirmAddress(GroupSnapshot snapshot, String member) {
+        return run("If " + member + " has really moved", "member confirm-address " + snapshot.confirmScope(member));
+    }
+}
