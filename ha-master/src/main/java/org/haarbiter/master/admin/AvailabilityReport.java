@@ -9,15 +9,15 @@ import java.util.Objects;
 import java.util.TreeMap;
 import org.haarbiter.common.api.OutageView;
 import org.haarbiter.common.api.ReportView;
-import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ClusterState;
-import org.haarbiter.master.core.state.Detection;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.ReportEntries;
-import org.haarbiter.master.core.state.SwitchStep;
 import org.haarbiter.master.core.state.UnfinishedSwitch;
-import org.haarbiter.master.core.state.WriteOutage;
+import org.haarbiter.master.core.state.audit.AuditEvent;
+import org.haarbiter.master.core.state.audit.Detection;
+import org.haarbiter.master.core.state.audit.SwitchStep;
+import org.haarbiter.master.core.state.audit.WriteOutage;
 import org.jspecify.annotations.Nullable;
 
 /** Computes write downtime per group from the audit log. Pure; one instance per report. */

@@ -22,7 +22,7 @@ import org.haarbiter.master.core.state.ChangeEntries;
 import org.haarbiter.master.core.state.ChangeHistory;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Setting;
-import org.haarbiter.master.core.state.TrafficClass;
+import org.haarbiter.master.core.state.dns.TrafficClass;
 import org.jspecify.annotations.Nullable;
 
 /** Builds the views of the change history. Thread-safe: it reads only the immutable state. */

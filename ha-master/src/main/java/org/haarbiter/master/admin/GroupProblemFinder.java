@@ -30,14 +30,14 @@ import org.haarbiter.master.core.rules.adoption.ObservationRule;
 import org.haarbiter.master.core.rules.failover.Readiness;
 import org.haarbiter.master.core.rules.shards.ShardElections;
 import org.haarbiter.master.core.rules.verdict.Remedy;
-import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
-import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
 import org.haarbiter.master.core.state.Pause;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.Transition;
 import org.haarbiter.master.core.state.Trigger;
+import org.haarbiter.master.core.state.policy.Durability;
+import org.haarbiter.master.core.state.policy.NoSyncReplicaPolicy;
 import org.jspecify.annotations.Nullable;
 
 /** Finds group-level problems, merges them with the members' problems, and derives the group's state. */

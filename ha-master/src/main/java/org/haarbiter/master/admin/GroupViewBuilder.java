@@ -34,8 +34,8 @@ import org.haarbiter.master.core.state.AckRole;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.OperatorOverrides;
-import org.haarbiter.master.core.state.Policy;
-import org.haarbiter.master.core.state.TrafficClass;
+import org.haarbiter.master.core.state.dns.TrafficClass;
+import org.haarbiter.master.core.state.policy.Policy;
 import org.jspecify.annotations.Nullable;
 
 /** Builds the API's views of one group from its state at one instant. Use it on the master's loop thread only. */

@@ -16,11 +16,11 @@ import org.haarbiter.master.core.rules.acks.SyncSetPlanner;
 import org.haarbiter.master.core.rules.failover.Readiness;
 import org.haarbiter.master.core.rules.forecast.MasterPlacement;
 import org.haarbiter.master.core.rules.forecast.SiteLossForecast;
-import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
-import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
 import org.haarbiter.master.core.state.Trigger;
+import org.haarbiter.master.core.state.policy.Durability;
+import org.haarbiter.master.core.state.policy.NoSyncReplicaPolicy;
 import org.jspecify.annotations.Nullable;
 
 /** Describes which failures one group survives now, and what each would lose. */

@@ -35,7 +35,7 @@ import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.OperatorOverrides;
 import org.haarbiter.master.core.state.Phase;
-import org.haarbiter.master.core.state.RebuildPolicy;
+import org.haarbiter.master.core.state.policy.RebuildPolicy;
 import org.jspecify.annotations.Nullable;
 
 /** Finds the problems of each member of one group: those of its agent, its server and its replication. */

@@ -15,8 +15,8 @@ import org.haarbiter.master.core.commands.SwitchPlan;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.failover.FailoverEstimate;
 import org.haarbiter.master.core.rules.failover.Readiness;
-import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.policy.Durability;
 import org.jspecify.annotations.Nullable;
 
 /** Builds the API view of a switch plan, including DNS changes and the durations of the group's past switches. */

@@ -13,13 +13,13 @@ import org.haarbiter.common.api.EventView;
 import org.haarbiter.common.api.OutageView;
 import org.haarbiter.common.api.SwitchView;
 import org.haarbiter.common.model.Proof;
-import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.Phase;
-import org.haarbiter.master.core.state.SwitchStep;
-import org.haarbiter.master.core.state.WriteOutage;
+import org.haarbiter.master.core.state.audit.AuditEvent;
+import org.haarbiter.master.core.state.audit.SwitchStep;
+import org.haarbiter.master.core.state.audit.WriteOutage;
 import org.jspecify.annotations.Nullable;
 
 /** Assembles audit events into switches, one per group and epoch. */

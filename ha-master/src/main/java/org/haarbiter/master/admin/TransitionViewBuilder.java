@@ -17,13 +17,13 @@ import org.haarbiter.master.core.commands.TransitionCommands;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.rules.adoption.TransitionMembers;
 import org.haarbiter.master.core.rules.adoption.TransitionPlanner;
-import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Group;
-import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
-import org.haarbiter.master.core.state.Policy;
-import org.haarbiter.master.core.state.RebuildPolicy;
-import org.haarbiter.master.core.state.Survival;
 import org.haarbiter.master.core.state.Transition;
+import org.haarbiter.master.core.state.policy.Durability;
+import org.haarbiter.master.core.state.policy.NoSyncReplicaPolicy;
+import org.haarbiter.master.core.state.policy.Policy;
+import org.haarbiter.master.core.state.policy.RebuildPolicy;
+import org.haarbiter.master.core.state.policy.Survival;
 
 /** Describes the plan or the progress of an adoption or a release. Stateless. */
 final class TransitionViewBuilder {

@@ -42,11 +42,11 @@ import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.rules.verdict.CommandOutcome;
 import org.haarbiter.master.core.rules.verdict.Remedy;
 import org.haarbiter.master.core.state.AcknowledgedWarnings;
-import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Pause;
-import org.haarbiter.master.core.state.StaticRecords;
+import org.haarbiter.master.core.state.audit.AuditEvent;
+import org.haarbiter.master.core.state.dns.StaticRecords;
 import org.jspecify.annotations.Nullable;
 
 /**

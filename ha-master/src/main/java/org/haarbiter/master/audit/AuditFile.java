@@ -22,7 +22,7 @@ import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.settings.OwnerOnlyFile;
 import org.haarbiter.master.codec.StateCodec;
-import org.haarbiter.master.core.state.AuditEvent;
+import org.haarbiter.master.core.state.audit.AuditEvent;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;

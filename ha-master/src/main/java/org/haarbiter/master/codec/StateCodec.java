@@ -19,12 +19,12 @@ import java.util.Arrays;
 import java.util.Map;
 import org.haarbiter.common.model.AddedInFormat;
 import org.haarbiter.common.protocol.FormatVersion;
-import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Invariants;
 import org.haarbiter.master.core.state.LogEntry;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.Setting;
+import org.haarbiter.master.core.state.audit.AuditEvent;
 
 /**
  * Serializes log entries, snapshots and audit events as JSON. Kinds have explicit names, so that renaming a class keeps

@@ -30,7 +30,6 @@ import org.haarbiter.master.core.rules.Rule;
 import org.haarbiter.master.core.rules.failover.Readiness;
 import org.haarbiter.master.core.rules.verdict.CommandOutcome;
 import org.haarbiter.master.core.rules.verdict.Verdict;
-import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.FleetEntries;
 import org.haarbiter.master.core.state.Group;
@@ -39,8 +38,9 @@ import org.haarbiter.master.core.state.PendingHooks;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.QuorumTopology;
 import org.haarbiter.master.core.state.ReportEntries.OutageRecorded;
-import org.haarbiter.master.core.state.ServingMembers;
 import org.haarbiter.master.core.state.SwitchEntries;
+import org.haarbiter.master.core.state.audit.AuditEvent;
+import org.haarbiter.master.core.state.dns.ServingMembers;
 import org.jspecify.annotations.Nullable;
 
 /**

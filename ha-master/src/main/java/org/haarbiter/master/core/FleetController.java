@@ -18,7 +18,7 @@ import org.haarbiter.master.core.state.GroupTombstone;
 import org.haarbiter.master.core.state.LogEntry;
 import org.haarbiter.master.core.state.Pause;
 import org.haarbiter.master.core.state.QuorumTopology;
-import org.haarbiter.master.core.state.ServingMembers;
+import org.haarbiter.master.core.state.dns.ServingMembers;
 import org.jspecify.annotations.Nullable;
 
 /**

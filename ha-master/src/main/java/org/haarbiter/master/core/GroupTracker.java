@@ -47,9 +47,9 @@ import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.MemberEntries;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.PolicyEntries;
-import org.haarbiter.master.core.state.ServingMembers;
 import org.haarbiter.master.core.state.SwitchEntries;
 import org.haarbiter.master.core.state.Transition;
+import org.haarbiter.master.core.state.dns.ServingMembers;
 import org.jspecify.annotations.Nullable;
 
 /**

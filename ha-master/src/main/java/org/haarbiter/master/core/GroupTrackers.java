@@ -12,7 +12,7 @@ import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.RuleSettings;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Group;
-import org.haarbiter.master.core.state.Policy;
+import org.haarbiter.master.core.state.policy.Policy;
 import org.jspecify.annotations.Nullable;
 
 /** The trackers of all groups, in creation order. Confined to the arbiter's thread. */

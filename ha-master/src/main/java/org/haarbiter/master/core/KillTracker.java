@@ -8,7 +8,7 @@ import java.util.TreeMap;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.ServerKill;
 import org.haarbiter.master.core.state.Group;
-import org.haarbiter.master.core.state.LoggedKills;
+import org.haarbiter.master.core.state.history.LoggedKills;
 
 /**
  * The kills that a group's agents have reported, and that the log lacks. They are kept by agent, because the report of an Elasticsearch

@@ -4,9 +4,9 @@ import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
-import org.haarbiter.master.core.state.Detection;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.ReportEntries.OutageRecorded;
+import org.haarbiter.master.core.state.audit.Detection;
 import org.jspecify.annotations.Nullable;
 
 /**

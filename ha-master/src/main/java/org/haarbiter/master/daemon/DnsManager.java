@@ -25,7 +25,7 @@ import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.endpoints.EndpointGroup;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Group;
-import org.haarbiter.master.core.state.StaticRecords;
+import org.haarbiter.master.core.state.dns.StaticRecords;
 import org.haarbiter.master.dns.DnsPublisher;
 import org.haarbiter.master.dns.EmbeddedDnsServer;
 import org.haarbiter.master.dns.EmbeddedDnsSettings;

@@ -10,9 +10,9 @@ import org.haarbiter.common.api.WhyView;
 import org.haarbiter.master.admin.MasterInfo;
 import org.haarbiter.master.admin.Views;
 import org.haarbiter.master.audit.AuditHistory;
-import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ClusterState;
-import org.haarbiter.master.core.state.SwitchStep;
+import org.haarbiter.master.core.state.audit.AuditEvent;
+import org.haarbiter.master.core.state.audit.SwitchStep;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -21,12 +21,12 @@ import org.haarbiter.master.core.endpoints.EndpointWeights;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.adoption.AdoptionCheck;
 import org.haarbiter.master.core.rules.failover.Readiness;
-import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Phase;
-import org.haarbiter.master.core.state.SwitchStep;
-import org.haarbiter.master.core.state.WriteOutage;
+import org.haarbiter.master.core.state.audit.AuditEvent;
+import org.haarbiter.master.core.state.audit.SwitchStep;
+import org.haarbiter.master.core.state.audit.WriteOutage;
 import org.haarbiter.master.loop.MasterLoop;
 import org.jspecify.annotations.Nullable;
 

@@ -20,7 +20,7 @@ import org.haarbiter.dns.server.ServeOutcome;
 import org.haarbiter.dns.server.Staleness;
 import org.haarbiter.dns.server.ZoneContents;
 import org.haarbiter.master.core.state.ClusterState;
-import org.haarbiter.master.core.state.StaticRecords;
+import org.haarbiter.master.core.state.dns.StaticRecords;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;

@@ -13,7 +13,7 @@ import org.haarbiter.dns.server.RecordData;
 import org.haarbiter.master.core.endpoints.EndpointGroup;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.GroupTombstone;
-import org.haarbiter.master.core.state.TrafficClass;
+import org.haarbiter.master.core.state.dns.TrafficClass;
 import org.jspecify.annotations.Nullable;
 
 /**

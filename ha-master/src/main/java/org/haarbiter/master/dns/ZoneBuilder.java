@@ -22,7 +22,7 @@ import org.haarbiter.master.core.endpoints.EndpointGroup;
 import org.haarbiter.master.core.endpoints.EndpointWeights;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Group;
-import org.haarbiter.master.core.state.StaticRecords;
+import org.haarbiter.master.core.state.dns.StaticRecords;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;

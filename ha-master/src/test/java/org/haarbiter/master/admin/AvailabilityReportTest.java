@@ -13,17 +13,17 @@ import org.haarbiter.common.api.OutageView;
 import org.haarbiter.common.api.ReportView;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.position.ReplicationProtocol;
-import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ClusterState;
-import org.haarbiter.master.core.state.Detection;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.MemberEntries;
 import org.haarbiter.master.core.state.MembershipStatus;
-import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.SwitchEntries;
-import org.haarbiter.master.core.state.SwitchFacts;
 import org.haarbiter.master.core.state.Trigger;
-import org.haarbiter.master.core.state.WriteOutage;
+import org.haarbiter.master.core.state.audit.AuditEvent;
+import org.haarbiter.master.core.state.audit.Detection;
+import org.haarbiter.master.core.state.audit.SwitchFacts;
+import org.haarbiter.master.core.state.audit.WriteOutage;
+import org.haarbiter.master.core.state.policy.Policy;
 import org.junit.jupiter.api.Test;
 
 class AvailabilityReportTest {

@@ -10,8 +10,8 @@ import org.haarbiter.common.api.AuditLogView;
 import org.haarbiter.common.api.DnsView;
 import org.haarbiter.common.api.EventView;
 import org.haarbiter.common.api.MastersView;
-import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ClusterState;
+import org.haarbiter.master.core.state.audit.AuditEvent;
 import org.junit.jupiter.api.Test;
 
 /** Masters have a small heap, and a viewer can request all recent entries at once. */

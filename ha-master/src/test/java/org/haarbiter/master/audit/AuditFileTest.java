@@ -17,7 +17,7 @@ import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.polling.Eventually;
 import org.haarbiter.master.codec.StateCodec;
-import org.haarbiter.master.core.state.AuditEvent;
+import org.haarbiter.master.core.state.audit.AuditEvent;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 

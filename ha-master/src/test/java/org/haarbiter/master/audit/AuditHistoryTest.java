@@ -17,10 +17,10 @@ import org.haarbiter.master.codec.StateCodec;
 import org.haarbiter.master.core.enrollment.Enrollments;
 import org.haarbiter.master.core.reports.ReportState;
 import org.haarbiter.master.core.state.AcknowledgedWarnings;
-import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ChangeHistory;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Configuration;
+import org.haarbiter.master.core.state.audit.AuditEvent;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 

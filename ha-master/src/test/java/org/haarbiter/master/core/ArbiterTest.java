@@ -8,8 +8,8 @@ import org.haarbiter.master.core.observed.HookTimeouts;
 import org.haarbiter.master.core.observed.MassFailureSettings;
 import org.haarbiter.master.core.observed.QuorumLossPolicy;
 import org.haarbiter.master.core.observed.RuleSettings;
-import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.QuorumTopology;
+import org.haarbiter.master.core.state.policy.Policy;
 import org.junit.jupiter.api.Test;
 
 class ArbiterTest {

@@ -29,8 +29,8 @@ import org.haarbiter.master.core.observed.QuorumLossPolicy;
 import org.haarbiter.master.core.observed.RuleSettings;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.EnrollmentEntries;
-import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.QuorumTopology;
+import org.haarbiter.master.core.state.policy.Policy;
 import org.junit.jupiter.api.Test;
 
 /** Agents are addressed by name here, so "a 3" is the response to the third heartbeat of agent a. */

@@ -9,13 +9,13 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import org.haarbiter.common.model.DataLoss;
 import org.haarbiter.common.model.Proof;
-import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ClusterState;
-import org.haarbiter.master.core.state.Detection;
 import org.haarbiter.master.core.state.GroupTombstone;
-import org.haarbiter.master.core.state.SwitchFacts;
-import org.haarbiter.master.core.state.SwitchStep;
-import org.haarbiter.master.core.state.WriteOutage;
+import org.haarbiter.master.core.state.audit.AuditEvent;
+import org.haarbiter.master.core.state.audit.Detection;
+import org.haarbiter.master.core.state.audit.SwitchFacts;
+import org.haarbiter.master.core.state.audit.SwitchStep;
+import org.haarbiter.master.core.state.audit.WriteOutage;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 

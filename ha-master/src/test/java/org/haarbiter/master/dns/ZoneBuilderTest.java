@@ -25,7 +25,6 @@ import org.haarbiter.master.core.endpoints.CheckedEndpoint;
 import org.haarbiter.master.core.endpoints.EndpointCheck;
 import org.haarbiter.master.core.endpoints.EndpointGroup;
 import org.haarbiter.master.core.state.ClusterState;
-import org.haarbiter.master.core.state.Detection;
 import org.haarbiter.master.core.state.DnsEntries;
 import org.haarbiter.master.core.state.FleetEntries;
 import org.haarbiter.master.core.state.InitialAcks;
@@ -33,13 +32,14 @@ import org.haarbiter.master.core.state.LogEntry;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.MemberEntries;
 import org.haarbiter.master.core.state.MembershipStatus;
-import org.haarbiter.master.core.state.Policy;
-import org.haarbiter.master.core.state.ServingMembers;
-import org.haarbiter.master.core.state.StaticRecords;
 import org.haarbiter.master.core.state.SwitchEntries;
 import org.haarbiter.master.core.state.Transition;
 import org.haarbiter.master.core.state.TransitionEntries;
 import org.haarbiter.master.core.state.Trigger;
+import org.haarbiter.master.core.state.audit.Detection;
+import org.haarbiter.master.core.state.dns.ServingMembers;
+import org.haarbiter.master.core.state.dns.StaticRecords;
+import org.haarbiter.master.core.state.policy.Policy;
 import org.junit.jupiter.api.Test;
 
 class ZoneBuilderTest {

@@ -23,8 +23,8 @@ import org.haarbiter.master.core.observed.QuorumLossPolicy;
 import org.haarbiter.master.core.observed.RuleSettings;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.DnsEntries;
-import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.QuorumTopology;
+import org.haarbiter.master.core.state.policy.Policy;
 import org.junit.jupiter.api.Test;
 
 /** Tests vote collection on m1, the leader of three masters. */

@@ -16,7 +16,6 @@ import org.haarbiter.common.model.Proof;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.polling.Eventually;
 import org.haarbiter.master.core.state.ClusterState;
-import org.haarbiter.master.core.state.Detection;
 import org.haarbiter.master.core.state.DnsEntries;
 import org.haarbiter.master.core.state.FleetEntries;
 import org.haarbiter.master.core.state.Group;
@@ -25,9 +24,10 @@ import org.haarbiter.master.core.state.LogEntry;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.MemberEntries;
 import org.haarbiter.master.core.state.MembershipStatus;
-import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.SwitchEntries;
 import org.haarbiter.master.core.state.Trigger;
+import org.haarbiter.master.core.state.audit.Detection;
+import org.haarbiter.master.core.state.policy.Policy;
 import org.junit.jupiter.api.Test;
 
 class HookRunnerTest {

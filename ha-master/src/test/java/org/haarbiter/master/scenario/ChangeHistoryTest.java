@@ -25,9 +25,9 @@ import org.haarbiter.master.core.state.FleetEntries;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.LogEntry;
 import org.haarbiter.master.core.state.MasterChange;
-import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.Setting;
 import org.haarbiter.master.core.state.SwitchEntries;
+import org.haarbiter.master.core.state.policy.Policy;
 import org.junit.jupiter.api.Test;
 
 /** Tests the change history, undo and the freeze on the core. The scenarios cover switches step by step. */

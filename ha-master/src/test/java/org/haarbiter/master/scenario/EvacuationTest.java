@@ -10,15 +10,15 @@ import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.SiteSpec;
 import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.rules.verdict.CommandOutcome;
-import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Evacuation;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.LogEntry;
-import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
 import org.haarbiter.master.core.state.Phase;
-import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.PolicyEntries;
 import org.haarbiter.master.core.state.SwitchEntries;
+import org.haarbiter.master.core.state.policy.Durability;
+import org.haarbiter.master.core.state.policy.NoSyncReplicaPolicy;
+import org.haarbiter.master.core.state.policy.Policy;
 import org.junit.jupiter.api.Test;
 
 /** Tests site evacuation and failback with many groups. */

@@ -16,13 +16,13 @@ import org.haarbiter.master.core.observed.PeerLivenessReport;
 import org.haarbiter.master.core.observed.PeerLivenessReport.MemberName;
 import org.haarbiter.master.core.rules.Explanation;
 import org.haarbiter.master.core.rules.Rule;
-import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.LogEntry;
-import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
-import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.PolicyEntries;
-import org.haarbiter.master.core.state.SwitchStep;
-import org.haarbiter.master.core.state.WriteOutage;
+import org.haarbiter.master.core.state.audit.SwitchStep;
+import org.haarbiter.master.core.state.audit.WriteOutage;
+import org.haarbiter.master.core.state.policy.Durability;
+import org.haarbiter.master.core.state.policy.NoSyncReplicaPolicy;
+import org.haarbiter.master.core.state.policy.Policy;
 import org.junit.jupiter.api.Test;
 
 /** Tests the leader's behaviour when many groups lose their primaries at once. */

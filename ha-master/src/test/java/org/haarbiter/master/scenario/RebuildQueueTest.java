@@ -13,9 +13,9 @@ import org.haarbiter.master.core.state.AutoRebuild;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.MemberEntries;
-import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.PolicyEntries;
-import org.haarbiter.master.core.state.RebuildPolicy;
+import org.haarbiter.master.core.state.policy.Policy;
+import org.haarbiter.master.core.state.policy.RebuildPolicy;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 

@@ -23,9 +23,9 @@ import org.haarbiter.master.core.state.LogEntry;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.MemberEntries;
 import org.haarbiter.master.core.state.MembershipStatus;
-import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.QuorumTopology;
 import org.haarbiter.master.core.state.SwitchEntries;
+import org.haarbiter.master.core.state.policy.Policy;
 
 /**
  * A leader and ten in-memory groups. The first six have the primary in the north and two replicas in the south, and the

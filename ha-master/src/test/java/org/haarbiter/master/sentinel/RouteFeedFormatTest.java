@@ -26,8 +26,8 @@ import org.haarbiter.common.time.Ticker;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.LogEntry;
 import org.haarbiter.master.core.state.MemberEntries;
-import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.SwitchEntries;
+import org.haarbiter.master.core.state.policy.Policy;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 

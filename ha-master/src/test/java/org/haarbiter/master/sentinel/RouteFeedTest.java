@@ -14,14 +14,14 @@ import java.util.stream.Collectors;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.master.core.state.ClusterState;
-import org.haarbiter.master.core.state.Detection;
 import org.haarbiter.master.core.state.LogEntry;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.MemberEntries;
 import org.haarbiter.master.core.state.MembershipStatus;
-import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.SwitchEntries;
 import org.haarbiter.master.core.state.Trigger;
+import org.haarbiter.master.core.state.audit.Detection;
+import org.haarbiter.master.core.state.policy.Policy;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 

@@ -7,7 +7,7 @@ import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.PolicyPatch;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Phase;
-import org.haarbiter.master.core.state.SitePolicy;
+import org.haarbiter.master.core.state.policy.SitePolicy;
 
 /**
  * Sets site policies and promotion priorities, lets the preferred replica fall behind, and fails the primary. During

@@ -9,9 +9,9 @@ import org.haarbiter.common.api.PolicyPatch;
 import org.haarbiter.common.model.SwitchoverRequest;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.master.core.rules.verdict.CommandOutcome;
-import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Phase;
+import org.haarbiter.master.core.state.policy.Durability;
 
 /** Injects faults into the simulation, and heals them. */
 final class FaultInjector {

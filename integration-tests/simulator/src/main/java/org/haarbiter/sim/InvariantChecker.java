@@ -17,7 +17,6 @@ import org.haarbiter.common.model.RoleGoal;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.state.ClusterState;
-import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Invariants;
 import org.haarbiter.master.core.state.LogEntry;
@@ -28,6 +27,7 @@ import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.PolicyEntries;
 import org.haarbiter.master.core.state.SwitchEntries;
 import org.haarbiter.master.core.state.Trigger;
+import org.haarbiter.master.core.state.policy.Durability;
 import org.haarbiter.sim.WriteLedger.Write;
 import org.jspecify.annotations.Nullable;
 

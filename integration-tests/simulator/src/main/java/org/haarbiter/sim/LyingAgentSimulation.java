@@ -20,8 +20,8 @@ import org.haarbiter.common.protocol.WireException;
 import org.haarbiter.master.core.observed.QuorumLossPolicy;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
-import org.haarbiter.master.core.state.Policy;
-import org.haarbiter.master.core.state.RebuildPolicy;
+import org.haarbiter.master.core.state.policy.Policy;
+import org.haarbiter.master.core.state.policy.RebuildPolicy;
 
 /**
  * An attacker controls the agent of one replica of a healthy group, and has a join token for that group. Any field of

@@ -10,16 +10,16 @@ import org.haarbiter.common.model.SwitchoverRequest;
 import org.haarbiter.common.model.WatchdogStatus;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.master.core.observed.QuorumLossPolicy;
-import org.haarbiter.master.core.state.DrillPolicy;
-import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Group;
-import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
 import org.haarbiter.master.core.state.Phase;
-import org.haarbiter.master.core.state.Policy;
-import org.haarbiter.master.core.state.PromotionPolicy;
-import org.haarbiter.master.core.state.RebuildPolicy;
-import org.haarbiter.master.core.state.SitePolicy;
-import org.haarbiter.master.core.state.Survival;
+import org.haarbiter.master.core.state.policy.DrillPolicy;
+import org.haarbiter.master.core.state.policy.Durability;
+import org.haarbiter.master.core.state.policy.NoSyncReplicaPolicy;
+import org.haarbiter.master.core.state.policy.Policy;
+import org.haarbiter.master.core.state.policy.PromotionPolicy;
+import org.haarbiter.master.core.state.policy.RebuildPolicy;
+import org.haarbiter.master.core.state.policy.SitePolicy;
+import org.haarbiter.master.core.state.policy.Survival;
 
 /**
  * Injects one sequence of faults into a healthy group of the kind that it endangers. Random faults produce these sequences in one seed of

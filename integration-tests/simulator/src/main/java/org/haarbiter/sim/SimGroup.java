@@ -4,9 +4,9 @@ import java.util.ArrayList;
 import java.util.List;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.position.ReplicationProtocol;
-import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Group;
-import org.haarbiter.master.core.state.Policy;
+import org.haarbiter.master.core.state.policy.Durability;
+import org.haarbiter.master.core.state.policy.Policy;
 import org.jspecify.annotations.Nullable;
 
 /** A simulated group: its servers, its agents and its initial policy. */

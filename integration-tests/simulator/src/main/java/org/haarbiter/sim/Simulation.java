@@ -13,18 +13,18 @@ import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.master.core.observed.QuorumLossPolicy;
 import org.haarbiter.master.core.rules.Rule;
 import org.haarbiter.master.core.rules.verdict.CommandOutcome;
-import org.haarbiter.master.core.state.DrillPolicy;
-import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.MembershipStatus;
-import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
 import org.haarbiter.master.core.state.Phase;
-import org.haarbiter.master.core.state.Policy;
-import org.haarbiter.master.core.state.PromotionPolicy;
-import org.haarbiter.master.core.state.RebuildPolicy;
-import org.haarbiter.master.core.state.SitePolicy;
-import org.haarbiter.master.core.state.Survival;
+import org.haarbiter.master.core.state.policy.DrillPolicy;
+import org.haarbiter.master.core.state.policy.Durability;
+import org.haarbiter.master.core.state.policy.NoSyncReplicaPolicy;
+import org.haarbiter.master.core.state.policy.Policy;
+import org.haarbiter.master.core.state.policy.PromotionPolicy;
+import org.haarbiter.master.core.state.policy.RebuildPolicy;
+import org.haarbiter.master.core.state.policy.SitePolicy;
+import org.haarbiter.master.core.state.policy.Survival;
 import org.jspecify.annotations.Nullable;
 
 /** One simulation run from one seed. It injects faults, then heals them all and checks that every group recovers. */

@@ -26,10 +26,10 @@ import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.LogEntry;
 import org.haarbiter.master.core.state.MemberEntries;
-import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.PolicyEntries;
-import org.haarbiter.master.core.state.RebuildPolicy;
 import org.haarbiter.master.core.state.SwitchEntries;
+import org.haarbiter.master.core.state.policy.Policy;
+import org.haarbiter.master.core.state.policy.RebuildPolicy;
 import org.jspecify.annotations.Nullable;
 
 /** The simulated environment: masters, groups, agents, servers, network, clients and DNS, driven by one event queue. */

@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Predicate;
-import org.haarbiter.master.core.state.Durability;
+import org.haarbiter.master.core.state.policy.Durability;
 import org.jspecify.annotations.Nullable;
 
 /** Every write of a group that a client saw succeed, oldest first. Each is guaranteed, or has an {@link Exemption}. */

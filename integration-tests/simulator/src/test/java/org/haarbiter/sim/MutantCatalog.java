@@ -839,12 +839,12 @@ final class MutantCatalog {
                     "serverIds"),
             scenarioMutant(
                     "the log forgets a member's writes when a copy with its server ID is promoted",
-                    master("state/ServerIdHistory"),
+                    master("state/history/ServerIdHistory"),
                     "ofId.intersect(kind.parse(end))",
                     "none"),
             scenarioMutant(
                     "a copy of the primary counts as a writer of the primary's server ID",
-                    master("state/ServerIdHistory"),
+                    master("state/history/ServerIdHistory"),
                     "!serverId.equals(serverIds.get(primary))",
                     "true"),
             scenarioMutant(

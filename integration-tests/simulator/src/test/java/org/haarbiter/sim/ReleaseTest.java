@@ -7,7 +7,7 @@ import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.master.core.observed.QuorumLossPolicy;
 import org.haarbiter.master.core.rules.goals.TransitionEffects;
-import org.haarbiter.master.core.state.Durability;
+import org.haarbiter.master.core.state.policy.Durability;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;

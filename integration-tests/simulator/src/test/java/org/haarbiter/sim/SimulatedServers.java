@@ -7,7 +7,7 @@ import org.haarbiter.agent.engine.FollowRequest;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.master.core.observed.QuorumLossPolicy;
-import org.haarbiter.master.core.state.Policy;
+import org.haarbiter.master.core.state.policy.Policy;
 
 /** Three simulated servers with the shipped settings, in a world whose masters and agents never start. */
 final class SimulatedServers implements AssumptionContract.Servers {

@@ -239,7 +239,7 @@ class LayersTest {
             .layer("features")
             .definedBy(ENDPOINTS, REPORTS, ENROLLMENT)
             .layer("state")
-            .definedBy("org.haarbiter.master.core.state")
+            .definedBy("org.haarbiter.master.core.state..")
             .layer("observed")
             .definedBy("org.haarbiter.master.core.observed")
             .layer("rules")

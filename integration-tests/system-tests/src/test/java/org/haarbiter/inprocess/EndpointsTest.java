@@ -19,7 +19,7 @@ import org.haarbiter.master.core.commands.CommandArguments;
 import org.haarbiter.master.core.endpoints.CheckedEndpoint;
 import org.haarbiter.master.core.endpoints.EndpointCheck;
 import org.haarbiter.master.core.endpoints.EndpointGroup;
-import org.haarbiter.master.core.state.AuditEvent;
+import org.haarbiter.master.core.state.audit.AuditEvent;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;

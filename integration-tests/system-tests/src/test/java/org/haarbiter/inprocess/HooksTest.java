@@ -9,7 +9,7 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import java.util.Objects;
 import org.haarbiter.common.api.AdminCommand;
-import org.haarbiter.master.core.state.AuditEvent;
+import org.haarbiter.master.core.state.audit.AuditEvent;
 import org.haarbiter.master.hooks.HookSettings;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;

@@ -8,7 +8,7 @@ import java.util.List;
 import org.haarbiter.agent.engine.memory.MemoryServer;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.model.ProblemCode;
-import org.haarbiter.master.core.state.AuditEvent;
+import org.haarbiter.master.core.state.audit.AuditEvent;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;

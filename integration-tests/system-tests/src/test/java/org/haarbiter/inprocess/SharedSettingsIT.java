@@ -36,7 +36,7 @@ import org.haarbiter.common.systemd.SystemdNotifier;
 import org.haarbiter.common.tls.TlsContext;
 import org.haarbiter.common.tls.TlsDirectory;
 import org.haarbiter.master.core.state.ConfigEntries;
-import org.haarbiter.master.core.state.Durability;
+import org.haarbiter.master.core.state.policy.Durability;
 import org.haarbiter.master.daemon.MasterNode;
 import org.haarbiter.master.daemon.MasterSettings;
 import org.haarbiter.master.loop.MasterLoop;

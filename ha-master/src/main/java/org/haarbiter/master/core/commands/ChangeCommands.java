@@ -18,10 +18,10 @@ import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.DnsEntries;
 import org.haarbiter.master.core.state.LogEntry;
 import org.haarbiter.master.core.state.Pause;
-import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.Setting;
-import org.haarbiter.master.core.state.StaticRecords;
-import org.haarbiter.master.core.state.TrafficClass;
+import org.haarbiter.master.core.state.dns.StaticRecords;
+import org.haarbiter.master.core.state.dns.TrafficClass;
+import org.haarbiter.master.core.state.policy.Policy;
 import org.jspecify.annotations.Nullable;
 
 /**

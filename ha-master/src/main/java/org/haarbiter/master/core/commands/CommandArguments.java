@@ -18,15 +18,15 @@ import org.haarbiter.common.model.NameSyntax;
 import org.haarbiter.master.core.endpoints.CheckedEndpoint;
 import org.haarbiter.master.core.endpoints.EndpointCheck;
 import org.haarbiter.master.core.endpoints.EndpointGroup;
-import org.haarbiter.master.core.state.DrillPolicy;
-import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.MemberEntries;
-import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
-import org.haarbiter.master.core.state.RebuildPolicy;
-import org.haarbiter.master.core.state.SitePolicy;
-import org.haarbiter.master.core.state.StaticRecords;
-import org.haarbiter.master.core.state.Survival;
-import org.haarbiter.master.core.state.TrafficClass;
+import org.haarbiter.master.core.state.dns.StaticRecords;
+import org.haarbiter.master.core.state.dns.TrafficClass;
+import org.haarbiter.master.core.state.policy.DrillPolicy;
+import org.haarbiter.master.core.state.policy.Durability;
+import org.haarbiter.master.core.state.policy.NoSyncReplicaPolicy;
+import org.haarbiter.master.core.state.policy.RebuildPolicy;
+import org.haarbiter.master.core.state.policy.SitePolicy;
+import org.haarbiter.master.core.state.policy.Survival;
 import org.jspecify.annotations.Nullable;
 
 /**

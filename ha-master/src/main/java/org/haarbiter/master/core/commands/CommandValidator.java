@@ -19,18 +19,18 @@ import org.haarbiter.master.core.rules.switchover.SwitchoverInitiator;
 import org.haarbiter.master.core.rules.verdict.CommandOutcome;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.DnsNameConflicts;
-import org.haarbiter.master.core.state.DrillPolicy;
-import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.FleetEntries;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.MemberEntries;
 import org.haarbiter.master.core.state.Pause;
 import org.haarbiter.master.core.state.Phase;
-import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.PolicyEntries;
-import org.haarbiter.master.core.state.PromotionPolicy;
-import org.haarbiter.master.core.state.RebuildPolicy;
-import org.haarbiter.master.core.state.SitePolicy;
+import org.haarbiter.master.core.state.policy.DrillPolicy;
+import org.haarbiter.master.core.state.policy.Durability;
+import org.haarbiter.master.core.state.policy.Policy;
+import org.haarbiter.master.core.state.policy.PromotionPolicy;
+import org.haarbiter.master.core.state.policy.RebuildPolicy;
+import org.haarbiter.master.core.state.policy.SitePolicy;
 import org.jspecify.annotations.Nullable;
 
 /** Validates what all commands have in common, and the commands on a group as a whole. Stateless. */

@@ -12,8 +12,8 @@ import org.haarbiter.master.core.state.DnsEntries;
 import org.haarbiter.master.core.state.DnsNameConflicts;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Phase;
-import org.haarbiter.master.core.state.StaticRecords;
-import org.haarbiter.master.core.state.TrafficClass;
+import org.haarbiter.master.core.state.dns.StaticRecords;
+import org.haarbiter.master.core.state.dns.TrafficClass;
 
 /** Validates commands on DNS records and traffic classes. Stateless. */
 public final class DnsCommands {

@@ -21,17 +21,17 @@ import org.haarbiter.master.core.rules.acks.SyncSetPlanner;
 import org.haarbiter.master.core.rules.goals.GoalPlanner;
 import org.haarbiter.master.core.rules.switchover.SwitchoverInitiator;
 import org.haarbiter.master.core.rules.verdict.CommandOutcome;
-import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.FleetEntries;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.MemberEntries;
 import org.haarbiter.master.core.state.MembershipStatus;
-import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
 import org.haarbiter.master.core.state.OperatorOverrides;
 import org.haarbiter.master.core.state.Pause;
 import org.haarbiter.master.core.state.Phase;
-import org.haarbiter.master.core.state.TrafficClass;
+import org.haarbiter.master.core.state.dns.TrafficClass;
+import org.haarbiter.master.core.state.policy.Durability;
+import org.haarbiter.master.core.state.policy.NoSyncReplicaPolicy;
 import org.jspecify.annotations.Nullable;
 
 /** Validates commands on members: fence, unfence, downtime, rebuild and removal. */

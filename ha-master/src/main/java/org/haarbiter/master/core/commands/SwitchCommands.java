@@ -20,7 +20,6 @@ import org.haarbiter.master.core.rules.shards.ShardRules;
 import org.haarbiter.master.core.rules.switchover.SwitchoverInitiator;
 import org.haarbiter.master.core.rules.verdict.CommandOutcome;
 import org.haarbiter.master.core.rules.verdict.Verdict;
-import org.haarbiter.master.core.state.DrillPolicy;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.MembershipStatus;
@@ -29,6 +28,7 @@ import org.haarbiter.master.core.state.Pause;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.SwitchEntries;
 import org.haarbiter.master.core.state.Trigger;
+import org.haarbiter.master.core.state.policy.DrillPolicy;
 import org.jspecify.annotations.Nullable;
 
 /** Validates commands that replace the primary, immediately or at a scheduled time. */

@@ -16,7 +16,6 @@ import org.haarbiter.master.core.rules.selection.CandidateRanking;
 import org.haarbiter.master.core.rules.switchover.SwitchoverInitiator;
 import org.haarbiter.master.core.rules.verdict.CommandOutcome;
 import org.haarbiter.master.core.state.ClusterState;
-import org.haarbiter.master.core.state.Detection;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.InitialAcks;
 import org.haarbiter.master.core.state.LogEntry;
@@ -24,6 +23,7 @@ import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.MemberEntries;
 import org.haarbiter.master.core.state.SwitchEntries;
 import org.haarbiter.master.core.state.Trigger;
+import org.haarbiter.master.core.state.audit.Detection;
 import org.jspecify.annotations.Nullable;
 
 /**

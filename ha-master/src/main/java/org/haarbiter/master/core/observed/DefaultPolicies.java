@@ -1,10 +1,10 @@
 package org.haarbiter.master.core.observed;
 
 import org.haarbiter.common.model.position.ReplicationProtocol;
-import org.haarbiter.master.core.state.Durability;
-import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
-import org.haarbiter.master.core.state.Policy;
-import org.haarbiter.master.core.state.RebuildPolicy;
+import org.haarbiter.master.core.state.policy.Durability;
+import org.haarbiter.master.core.state.policy.NoSyncReplicaPolicy;
+import org.haarbiter.master.core.state.policy.Policy;
+import org.haarbiter.master.core.state.policy.RebuildPolicy;
 import org.jspecify.annotations.Nullable;
 
 /**

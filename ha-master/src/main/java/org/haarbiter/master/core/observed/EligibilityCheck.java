@@ -5,13 +5,13 @@ import java.util.List;
 import org.haarbiter.common.model.ConnectivityFailure;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.SwitchoverRequest;
-import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
-import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
 import org.haarbiter.master.core.state.Phase;
-import org.haarbiter.master.core.state.PromotionPolicy;
-import org.haarbiter.master.core.state.SitePolicy;
+import org.haarbiter.master.core.state.policy.Durability;
+import org.haarbiter.master.core.state.policy.NoSyncReplicaPolicy;
+import org.haarbiter.master.core.state.policy.PromotionPolicy;
+import org.haarbiter.master.core.state.policy.SitePolicy;
 import org.jspecify.annotations.Nullable;
 
 /** Finds promotion blockers that do not depend on a member's position. Stateless. */

@@ -1,6 +1,6 @@
 package org.haarbiter.master.core.observed;
 
-import org.haarbiter.master.core.state.ConsecutiveFailovers;
+import org.haarbiter.master.core.state.history.ConsecutiveFailovers;
 
 /**
  * The cooldown between two automatic failovers of a group. It doubles with each consecutive failover, so that a statement that crashes or

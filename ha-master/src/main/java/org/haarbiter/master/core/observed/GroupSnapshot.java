@@ -15,16 +15,16 @@ import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.StateCause;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.master.core.state.ClusterState;
-import org.haarbiter.master.core.state.ConsecutiveFailovers;
 import org.haarbiter.master.core.state.DnsNameConflicts;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.GroupTombstone;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.Pause;
-import org.haarbiter.master.core.state.Policy;
-import org.haarbiter.master.core.state.RebuildPolicy;
 import org.haarbiter.master.core.state.SiteState;
 import org.haarbiter.master.core.state.Trigger;
+import org.haarbiter.master.core.state.history.ConsecutiveFailovers;
+import org.haarbiter.master.core.state.policy.Policy;
+import org.haarbiter.master.core.state.policy.RebuildPolicy;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -3,7 +3,7 @@ package org.haarbiter.master.core.observed;
 import java.util.SortedMap;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.ServerKill;
-import org.haarbiter.master.core.state.Detection;
+import org.haarbiter.master.core.state.audit.Detection;
 
 /**
  * What this master has observed of a group, other than its members' reports. Times are on its own monotonic clock.

@@ -4,8 +4,8 @@ import org.haarbiter.common.model.DurationFormat;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Phase;
-import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.Trigger;
+import org.haarbiter.master.core.state.policy.Policy;
 import org.jspecify.annotations.Nullable;
 
 /**

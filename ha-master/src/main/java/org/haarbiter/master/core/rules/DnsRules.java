@@ -9,7 +9,7 @@ import org.haarbiter.master.core.rules.verdict.Verdict.Skip;
 import org.haarbiter.master.core.state.DnsEntries;
 import org.haarbiter.master.core.state.DnsEntries.DnsPublished;
 import org.haarbiter.master.core.state.Group;
-import org.haarbiter.master.core.state.TrafficClass;
+import org.haarbiter.master.core.state.dns.TrafficClass;
 
 /** The rules about a group's DNS records. Stateless. */
 final class DnsRules {

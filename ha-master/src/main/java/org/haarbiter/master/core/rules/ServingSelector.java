@@ -15,7 +15,7 @@ import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Phase;
-import org.haarbiter.master.core.state.ServingMembers;
+import org.haarbiter.master.core.state.dns.ServingMembers;
 
 /** Selects the members of a group that may serve clients now, based on this leader's reports. */
 public final class ServingSelector {

@@ -5,6 +5,7 @@ import static org.haarbiter.master.core.state.Entries.event;
 
 import java.util.TreeMap;
 import org.haarbiter.common.model.DurationFormat;
+import org.haarbiter.master.core.state.audit.AuditEvent;
 
 /** The log entries of the change history and the change freeze. */
 public final class ChangeEntries {

@@ -11,6 +11,8 @@ import java.util.TreeSet;
 import org.haarbiter.master.core.endpoints.EndpointGroup;
 import org.haarbiter.master.core.enrollment.Enrollments;
 import org.haarbiter.master.core.reports.ReportState;
+import org.haarbiter.master.core.state.audit.AuditEvent;
+import org.haarbiter.master.core.state.dns.StaticRecords;
 import org.jspecify.annotations.Nullable;
 import org.pcollections.TreePMap;
 

@@ -10,6 +10,10 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import org.haarbiter.master.core.endpoints.CheckedEndpoint;
 import org.haarbiter.master.core.endpoints.EndpointGroup;
+import org.haarbiter.master.core.state.audit.AuditEvent;
+import org.haarbiter.master.core.state.dns.ServingMembers;
+import org.haarbiter.master.core.state.dns.StaticRecords;
+import org.haarbiter.master.core.state.dns.TrafficClass;
 import org.jspecify.annotations.Nullable;
 
 /** The log entries about DNS records. */

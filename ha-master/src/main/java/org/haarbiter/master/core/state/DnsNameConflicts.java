@@ -3,6 +3,7 @@ package org.haarbiter.master.core.state;
 import java.util.Locale;
 import java.util.SortedMap;
 import java.util.function.Predicate;
+import org.haarbiter.master.core.state.dns.StaticRecords;
 import org.jspecify.annotations.Nullable;
 
 /** Checks whether a DNS name is already in use. Each name has only one owner. */

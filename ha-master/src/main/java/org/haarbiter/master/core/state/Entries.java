@@ -2,6 +2,7 @@ package org.haarbiter.master.core.state;
 
 import java.util.SortedMap;
 import java.util.TreeMap;
+import org.haarbiter.master.core.state.audit.AuditEvent;
 import org.jspecify.annotations.Nullable;
 
 /** Helpers that entries share when they are applied. */

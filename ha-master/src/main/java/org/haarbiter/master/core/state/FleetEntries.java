@@ -9,6 +9,8 @@ import java.util.Objects;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import org.haarbiter.common.model.DurationFormat;
+import org.haarbiter.master.core.state.audit.AuditEvent;
+import org.haarbiter.master.core.state.history.ConsecutiveFailovers;
 import org.jspecify.annotations.Nullable;
 
 /** The log entries for pauses, downtimes, evacuations and other operator commands on a group, a site or the fleet. */

@@ -15,6 +15,20 @@ import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.common.model.position.ReplicationProtocol;
+import org.haarbiter.master.core.state.audit.AuditEvent;
+import org.haarbiter.master.core.state.dns.ServingMembers;
+import org.haarbiter.master.core.state.dns.TrafficClass;
+import org.haarbiter.master.core.state.history.ConsecutiveFailovers;
+import org.haarbiter.master.core.state.history.Fork;
+import org.haarbiter.master.core.state.history.LoggedKills;
+import org.haarbiter.master.core.state.history.MembershipHistory;
+import org.haarbiter.master.core.state.history.Revisions;
+import org.haarbiter.master.core.state.history.ServerIdHistory;
+import org.haarbiter.master.core.state.history.StampHistory;
+import org.haarbiter.master.core.state.history.WriterHistory;
+import org.haarbiter.master.core.state.policy.Durability;
+import org.haarbiter.master.core.state.policy.Policy;
+import org.haarbiter.master.core.state.policy.SitePolicy;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -3,6 +3,15 @@ package org.haarbiter.master.core.state;
 import java.util.List;
 import java.util.SortedMap;
 import java.util.SortedSet;
+import org.haarbiter.master.core.state.dns.ServingMembers;
+import org.haarbiter.master.core.state.dns.TrafficClass;
+import org.haarbiter.master.core.state.history.ConsecutiveFailovers;
+import org.haarbiter.master.core.state.history.LoggedKills;
+import org.haarbiter.master.core.state.history.MembershipHistory;
+import org.haarbiter.master.core.state.history.ServerIdHistory;
+import org.haarbiter.master.core.state.history.StampHistory;
+import org.haarbiter.master.core.state.history.WriterHistory;
+import org.haarbiter.master.core.state.policy.Policy;
 import org.jspecify.annotations.Nullable;
 
 /** A mutable copy of a group's fields, so that an update sets only the fields that it changes. */

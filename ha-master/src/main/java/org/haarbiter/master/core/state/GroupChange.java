@@ -4,6 +4,8 @@ import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import org.haarbiter.common.model.Proof;
+import org.haarbiter.master.core.state.audit.SwitchFacts;
+import org.haarbiter.master.core.state.audit.WriteOutage;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -13,6 +13,17 @@ import java.util.TreeSet;
 import java.util.stream.Collectors;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.position.ReplicationProtocol;
+import org.haarbiter.master.core.state.audit.SwitchStep;
+import org.haarbiter.master.core.state.dns.ServingMembers;
+import org.haarbiter.master.core.state.dns.TrafficClass;
+import org.haarbiter.master.core.state.history.ConsecutiveFailovers;
+import org.haarbiter.master.core.state.history.LoggedKills;
+import org.haarbiter.master.core.state.history.MembershipHistory;
+import org.haarbiter.master.core.state.history.Revisions;
+import org.haarbiter.master.core.state.history.ServerIdHistory;
+import org.haarbiter.master.core.state.history.StampHistory;
+import org.haarbiter.master.core.state.history.WriterHistory;
+import org.haarbiter.master.core.state.policy.Policy;
 import org.jspecify.annotations.Nullable;
 
 /** The log entries for adopting and deleting groups, and for members joining, leaving and being rebuilt. */

@@ -6,6 +6,8 @@ import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
+import org.haarbiter.master.core.state.policy.Durability;
+import org.haarbiter.master.core.state.policy.Policy;
 import org.jspecify.annotations.Nullable;
 
 /** The log entries about a group's guarantees: its policy, its required acks and sync replicas, and its primary's lease peers. */

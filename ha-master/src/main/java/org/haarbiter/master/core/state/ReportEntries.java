@@ -10,6 +10,10 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import org.haarbiter.common.model.DurationFormat;
 import org.haarbiter.master.core.reports.ReportState;
+import org.haarbiter.master.core.state.audit.AuditEvent;
+import org.haarbiter.master.core.state.audit.Detection;
+import org.haarbiter.master.core.state.audit.SwitchFacts;
+import org.haarbiter.master.core.state.audit.WriteOutage;
 
 /** The log entries of reports. No rule depends on them. */
 public final class ReportEntries {

@@ -6,6 +6,9 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import org.haarbiter.master.core.endpoints.CheckedEndpoint;
 import org.haarbiter.master.core.endpoints.EndpointGroup;
+import org.haarbiter.master.core.state.dns.StaticRecords;
+import org.haarbiter.master.core.state.dns.TrafficClass;
+import org.haarbiter.master.core.state.policy.Policy;
 import org.jspecify.annotations.Nullable;
 
 /** The part of the state that a {@link Change} affects, with its value at one time. Immutable. */

@@ -13,6 +13,12 @@ import java.util.TreeSet;
 import org.haarbiter.common.model.DataLoss;
 import org.haarbiter.common.model.Proof;
 import org.haarbiter.common.model.position.Position;
+import org.haarbiter.master.core.state.audit.Detection;
+import org.haarbiter.master.core.state.audit.SwitchFacts;
+import org.haarbiter.master.core.state.audit.WriteOutage;
+import org.haarbiter.master.core.state.history.ConsecutiveFailovers;
+import org.haarbiter.master.core.state.history.ServerIdHistory;
+import org.haarbiter.master.core.state.history.WriterHistory;
 import org.jspecify.annotations.Nullable;
 
 /** The log entries of failovers and switchovers. */

@@ -6,6 +6,7 @@ import java.util.TreeSet;
 import org.haarbiter.common.model.PreparationTask;
 import org.haarbiter.common.model.PreparationTask.Action;
 import org.haarbiter.common.model.ServerChange.Purpose;
+import org.haarbiter.master.core.state.audit.AuditEvent;
 import org.jspecify.annotations.Nullable;
 
 /**

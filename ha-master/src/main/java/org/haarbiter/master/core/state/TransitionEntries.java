@@ -6,6 +6,7 @@ import static org.haarbiter.master.core.state.Entries.steadyGroup;
 
 import java.util.Locale;
 import java.util.TreeSet;
+import org.haarbiter.master.core.state.audit.AuditEvent;
 
 /** The log entries of {@code hactl adopt} and {@code hactl release}. */
 public final class TransitionEntries {

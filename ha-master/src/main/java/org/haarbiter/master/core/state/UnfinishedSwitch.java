@@ -2,6 +2,7 @@ package org.haarbiter.master.core.state;
 
 import org.haarbiter.common.model.DataLoss;
 import org.haarbiter.common.model.Proof;
+import org.haarbiter.master.core.state.audit.WriteOutage;
 import org.jspecify.annotations.Nullable;
 
 /**

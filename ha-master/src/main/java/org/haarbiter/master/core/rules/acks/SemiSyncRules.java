@@ -14,12 +14,12 @@ import org.haarbiter.master.core.rules.verdict.Verdict;
 import org.haarbiter.master.core.rules.verdict.Verdict.Fire;
 import org.haarbiter.master.core.rules.verdict.Verdict.Skip;
 import org.haarbiter.master.core.state.AckRole;
-import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
-import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
 import org.haarbiter.master.core.state.PolicyEntries.Degraded;
 import org.haarbiter.master.core.state.PolicyEntries.RequiredAcksChanged;
+import org.haarbiter.master.core.state.policy.Durability;
+import org.haarbiter.master.core.state.policy.NoSyncReplicaPolicy;
 import org.jspecify.annotations.Nullable;
 
 /** The rules that adjust the required acks, including when sync replicas are lost. */

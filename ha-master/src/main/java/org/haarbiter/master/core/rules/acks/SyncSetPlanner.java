@@ -14,8 +14,8 @@ import org.haarbiter.master.core.state.AckRole;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.InitialAcks;
 import org.haarbiter.master.core.state.Member;
-import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
 import org.haarbiter.master.core.state.Phase;
+import org.haarbiter.master.core.state.policy.NoSyncReplicaPolicy;
 import org.jspecify.annotations.Nullable;
 
 /**

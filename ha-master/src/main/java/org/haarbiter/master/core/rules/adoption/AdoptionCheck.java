@@ -27,8 +27,8 @@ import org.haarbiter.master.core.state.MembershipStatus;
 import org.haarbiter.master.core.state.OperatorOverrides;
 import org.haarbiter.master.core.state.PendingHooks;
 import org.haarbiter.master.core.state.Phase;
-import org.haarbiter.master.core.state.Policy;
-import org.haarbiter.master.core.state.ServingMembers;
+import org.haarbiter.master.core.state.dns.ServingMembers;
+import org.haarbiter.master.core.state.policy.Policy;
 import org.jspecify.annotations.Nullable;
 
 /** The checks that automatic and manual adoptions share, and the entry that adopts a group. Stateless. */

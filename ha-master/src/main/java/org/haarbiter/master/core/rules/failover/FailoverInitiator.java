@@ -14,10 +14,10 @@ import org.haarbiter.master.core.rules.verdict.Remedy;
 import org.haarbiter.master.core.rules.verdict.Verdict;
 import org.haarbiter.master.core.rules.verdict.Verdict.Block;
 import org.haarbiter.master.core.rules.verdict.Verdict.Fire;
-import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.SwitchEntries.SwitchStarted;
 import org.haarbiter.master.core.state.Trigger;
+import org.haarbiter.master.core.state.policy.Durability;
 import org.jspecify.annotations.Nullable;
 
 /** Starts automatic failovers. */

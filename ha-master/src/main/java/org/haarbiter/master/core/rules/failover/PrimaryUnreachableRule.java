@@ -12,10 +12,10 @@ import org.haarbiter.master.core.rules.acks.SyncSetPlanner;
 import org.haarbiter.master.core.rules.verdict.Verdict;
 import org.haarbiter.master.core.rules.verdict.Verdict.Block;
 import org.haarbiter.master.core.rules.verdict.Verdict.Skip;
-import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.Trigger;
+import org.haarbiter.master.core.state.policy.Durability;
 
 /** The rule for a primary whose heartbeats have stopped. */
 public final class PrimaryUnreachableRule {

@@ -15,11 +15,11 @@ import org.haarbiter.master.core.rules.acks.UnmanagedAcksRule;
 import org.haarbiter.master.core.rules.selection.CandidateFilter;
 import org.haarbiter.master.core.rules.selection.RecoveryAdvice;
 import org.haarbiter.master.core.rules.verdict.Remedy;
-import org.haarbiter.master.core.state.ConsecutiveFailovers;
-import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.Trigger;
+import org.haarbiter.master.core.state.history.ConsecutiveFailovers;
+import org.haarbiter.master.core.state.policy.Durability;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -28,13 +28,13 @@ import org.haarbiter.master.core.rules.shards.RedisClusterSnapshot;
 import org.haarbiter.master.core.rules.shards.ShardElections;
 import org.haarbiter.master.core.rules.verdict.Remedy;
 import org.haarbiter.master.core.state.AckRole;
-import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.InitialAcks;
 import org.haarbiter.master.core.state.Member;
-import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.Trigger;
+import org.haarbiter.master.core.state.policy.Durability;
+import org.haarbiter.master.core.state.policy.NoSyncReplicaPolicy;
 import org.jspecify.annotations.Nullable;
 
 /**

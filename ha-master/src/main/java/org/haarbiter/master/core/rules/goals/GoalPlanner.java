@@ -37,12 +37,12 @@ import org.haarbiter.master.core.state.AckRole;
 import org.haarbiter.master.core.state.Addition;
 import org.haarbiter.master.core.state.AutoRebuild;
 import org.haarbiter.master.core.state.ClusterState;
-import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.MembershipStatus;
 import org.haarbiter.master.core.state.OperatorOverrides;
 import org.haarbiter.master.core.state.Phase;
+import org.haarbiter.master.core.state.policy.Durability;
 import org.jspecify.annotations.Nullable;
 
 /** Computes the leader's goal for each member, as a function of the log and of the agents' reports. */

@@ -17,13 +17,13 @@ import org.haarbiter.master.core.rules.verdict.Verdict;
 import org.haarbiter.master.core.rules.verdict.Verdict.Fire;
 import org.haarbiter.master.core.rules.verdict.Verdict.Skip;
 import org.haarbiter.master.core.state.AckRole;
-import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.MemberEntries.MemberOutOfSync;
 import org.haarbiter.master.core.state.MemberEntries.RebuildStarted;
 import org.haarbiter.master.core.state.MembershipStatus;
-import org.haarbiter.master.core.state.RebuildPolicy;
+import org.haarbiter.master.core.state.policy.Durability;
+import org.haarbiter.master.core.state.policy.RebuildPolicy;
 import org.jspecify.annotations.Nullable;
 
 /** The rules that decide which members count as replicas. */

@@ -15,7 +15,7 @@ import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
-import org.haarbiter.master.core.state.SitePolicy;
+import org.haarbiter.master.core.state.policy.SitePolicy;
 import org.jspecify.annotations.Nullable;
 
 /** Ranks eligible candidates. Stateless. */

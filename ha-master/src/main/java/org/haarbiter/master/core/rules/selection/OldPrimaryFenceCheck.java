@@ -6,10 +6,10 @@ import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.verdict.Verdict;
 import org.haarbiter.master.core.rules.verdict.Verdict.Block;
-import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.Trigger;
+import org.haarbiter.master.core.state.policy.Durability;
 import org.jspecify.annotations.Nullable;
 
 /** Checks whether the old primary of a switch can still accept writes, or return with its last ones. Stateless. */

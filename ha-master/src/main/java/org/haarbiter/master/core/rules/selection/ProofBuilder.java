@@ -7,11 +7,11 @@ import org.haarbiter.common.model.Proof.Basis;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
-import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Phase;
-import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.Trigger;
+import org.haarbiter.master.core.state.policy.Durability;
+import org.haarbiter.master.core.state.policy.Policy;
 
 /** Computes what the selection of a primary may lose. Every {@link Proof} is built here. Stateless. */
 public final class ProofBuilder {

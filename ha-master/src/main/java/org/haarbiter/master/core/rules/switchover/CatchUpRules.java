@@ -16,7 +16,6 @@ import org.haarbiter.master.core.rules.verdict.Verdict;
 import org.haarbiter.master.core.rules.verdict.Verdict.Block;
 import org.haarbiter.master.core.rules.verdict.Verdict.Fire;
 import org.haarbiter.master.core.rules.verdict.Verdict.Skip;
-import org.haarbiter.master.core.state.Detection;
 import org.haarbiter.master.core.state.Evacuation;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
@@ -24,6 +23,7 @@ import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.SiteState;
 import org.haarbiter.master.core.state.SwitchEntries.PreparationAborted;
 import org.haarbiter.master.core.state.SwitchEntries.SwitchStarted;
+import org.haarbiter.master.core.state.audit.Detection;
 import org.jspecify.annotations.Nullable;
 
 /** The preparation phase of a switchover, in which the primary is still writable. */

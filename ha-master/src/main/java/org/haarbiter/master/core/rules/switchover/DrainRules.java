@@ -16,12 +16,12 @@ import org.haarbiter.master.core.rules.verdict.Verdict;
 import org.haarbiter.master.core.rules.verdict.Verdict.Block;
 import org.haarbiter.master.core.rules.verdict.Verdict.Fire;
 import org.haarbiter.master.core.rules.verdict.Verdict.Skip;
-import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.SwitchEntries.SwitchAborted;
 import org.haarbiter.master.core.state.Trigger;
+import org.haarbiter.master.core.state.policy.Durability;
 
 /** The rules for the drain phase of a switchover, in which the primary no longer accepts writes. Stateless. */
 public final class DrainRules {

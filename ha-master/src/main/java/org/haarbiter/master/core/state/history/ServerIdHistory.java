@@ -1,4 +1,4 @@
-package org.haarbiter.master.core.state;
+package org.haarbiter.master.core.state.history;
 
 import java.util.ArrayList;
 import java.util.List;
@@ -45,7 +45,7 @@ public record ServerIdHistory(List<Use> uses) {
      *
      * @param serverIds the ID of each member, by name; empty if unknown
      */
-    static ServerIdHistory ofAdoption(SortedMap<String, String> serverIds, String primary) {
+    public static ServerIdHistory ofAdoption(SortedMap<String, String> serverIds, String primary) {
         List<Use> uses = new ArrayList<>();
         serverIds.forEach((member, serverId) -> {
             if (!serverId.isEmpty() && (member.equals(primary) || !serverId.equals(serverIds.get(primary)))) {
@@ -70,13 +70,13 @@ public record ServerIdHistory(List<Use> uses) {
     }
 
     /** The history once a member has joined with this ID, which is empty if unknown. */
-    ServerIdHistory withReplica(String member, String serverId) {
+    public ServerIdHistory withReplica(String member, String serverId) {
         boolean known = uses.stream().anyMatch(use -> use.serverId().equals(serverId));
         return known ? this : withUse(member, serverId);
     }
 
     /** The history once a member with this ID, which is empty if unknown, may write from this position on. */
-    ServerIdHistory withPrimary(String member, String serverId, Position position, ReplicationProtocol kind) {
+    public ServerIdHistory withPrimary(String member, String serverId, Position position, ReplicationProtocol kind) {
         List<Use> updated = new ArrayList<>(uses);
         updated.removeIf(use -> use.member().equals(member) && use.serverId().equals(serverId));
         updated.replaceAll(use -> {
@@ -90,7 +90,7 @@ public record ServerIdHistory(List<Use> uses) {
     }
 
     /** The history without a removed member, whose server may return under another name. */
-    ServerIdHistory without(String member) {
+    public ServerIdHistory without(String member) {
         return new ServerIdHistory(
                 uses.stream().filter(use -> !use.member().equals(member)).toList());
     }

@@ -1,4 +1,4 @@
-package org.haarbiter.master.core.state;
+package org.haarbiter.master.core.state.history;
 
 import java.util.ArrayList;
 import java.util.Collections;
@@ -52,7 +52,8 @@ public record WriterHistory(
      * @param writer the primary's server ID
      * @param outOfSync the out-of-sync members, which may have diverged long before
      */
-    static WriterHistory ofAdoption(String primary, String writer, List<String> outOfSync, long timestampMillis) {
+    public static WriterHistory ofAdoption(
+            String primary, String writer, List<String> outOfSync, long timestampMillis) {
         TreeMap<String, Divergence> leftBehind = new TreeMap<>();
         outOfSync.forEach(member -> leftBehind.put(member, new Divergence(true, false, null)));
         return new WriterHistory(List.of(writer), primary, timestampMillis, false, leftBehind);
@@ -62,7 +63,7 @@ public record WriterHistory(
      * The history once the latest writer is known to be writable. No other server has accepted writes since it was
      * selected.
      */
-    WriterHistory withActiveWriter(String member, long timestampMillis) {
+    public WriterHistory withActiveWriter(String member, long timestampMillis) {
         return new WriterHistory(newestWriter(), member, timestampMillis, true, leftBehind);
     }
 
@@ -77,7 +78,7 @@ public record WriterHistory(
      * @param diverged the members that may have transactions which that server lacks
      * @param proved tests whether none of those transactions of a member can have been acknowledged
      */
-    WriterHistory withCandidate(String writer, Set<String> diverged, Predicate<String> proved) {
+    public WriterHistory withCandidate(String writer, Set<String> diverged, Predicate<String> proved) {
         List<String> all = new ArrayList<>(writers);
         all.remove(writer);
         all.add(writer);
@@ -97,7 +98,7 @@ public record WriterHistory(
      * @param writer the candidate's server ID
      * @param target the candidate's position, a GTID set
      */
-    WriterHistory withForks(
+    public WriterHistory withForks(
             Set<String> diverged,
             List<String> rebuilding,
             String candidate,
@@ -121,7 +122,7 @@ public record WriterHistory(
         return new WriterHistory(writers, lastWritable, writableSinceMillis, leaseEverGranted, updated);
     }
 
-    WriterHistory withJoined(String member) {
+    public WriterHistory withJoined(String member) {
         TreeMap<String, Divergence> remaining = new TreeMap<>(leftBehind);
         remaining.remove(member);
         return new WriterHistory(writers, lastWritable, writableSinceMillis, leaseEverGranted, remaining);

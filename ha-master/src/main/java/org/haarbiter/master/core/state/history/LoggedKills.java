@@ -1,4 +1,4 @@
-package org.haarbiter.master.core.state;
+package org.haarbiter.master.core.state.history;
 
 import java.util.Collections;
 import java.util.Map;
@@ -26,7 +26,7 @@ public record LoggedKills(SortedMap<String, Long> atMillis) {
         return millis <= atMillis.getOrDefault(agent, 0L);
     }
 
-    LoggedKills with(String agent, long millis) {
+    public LoggedKills with(String agent, long millis) {
         TreeMap<String, Long> changed = new TreeMap<>(atMillis);
         if (changed.size() >= MAX_AGENTS) {
             changed.remove(Collections.min(changed.entrySet(), Map.Entry.comparingByValue())

@@ -1,4 +1,4 @@
-package org.haarbiter.master.core.state;
+package org.haarbiter.master.core.state.policy;
 
 import java.util.Locale;
 import org.haarbiter.common.model.position.ReplicationProtocol;

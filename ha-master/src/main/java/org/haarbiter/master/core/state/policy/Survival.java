@@ -1,4 +1,4 @@
-package org.haarbiter.master.core.state;
+package org.haarbiter.master.core.state.policy;
 
 /** The largest failure that a group must survive without an operator. */
 public enum Survival {

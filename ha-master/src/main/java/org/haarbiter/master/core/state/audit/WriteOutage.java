@@ -1,4 +1,4 @@
-package org.haarbiter.master.core.state;
+package org.haarbiter.master.core.state.audit;
 
 /**
  * The time for which a group serves no writes because of a switch. It is part of the group's state from the start of
@@ -12,7 +12,7 @@ package org.haarbiter.master.core.state;
  */
 public record WriteOutage(boolean switchover, boolean drill, Detection detection, long switchedAtMillis) {
     /** The outage once another switch begins. If a switchover turns into a failover, its pause so far counts as detection. */
-    WriteOutage continuedAt(long timestampMillis) {
+    public WriteOutage continuedAt(long timestampMillis) {
         return switchover
                 ? new WriteOutage(
                         false,

@@ -1,4 +1,6 @@
-package org.haarbiter.master.core.state;
+package org.haarbiter.master.core.state.history;
+
+import org.haarbiter.master.core.state.audit.AuditEvent;
 
 /**
  * What a group's log needs to issue stamps, and to recognize those that it has issued. Immutable.
@@ -12,11 +14,11 @@ public record StampHistory(long groupId, String secretId, long firstEpoch, Revis
     /** The history of a group that has issued no stamp. */
     public static final StampHistory NONE = new StampHistory(0, "", 1, Revisions.NONE);
 
-    StampHistory withSecretId(String newSecretId) {
+    public StampHistory withSecretId(String newSecretId) {
         return new StampHistory(groupId, newSecretId, firstEpoch, revisions);
     }
 
-    StampHistory withRevision(AuditEvent event) {
+    public StampHistory withRevision(AuditEvent event) {
         return new StampHistory(groupId, secretId, firstEpoch, revisions.next(event));
     }
 }

@@ -1,11 +1,13 @@
-package org.haarbiter.master.core.state;
+package org.haarbiter.master.core.state.history;
+
+import org.haarbiter.master.core.state.audit.WriteOutage;
 
 /**
  * A group's consecutive automatic failovers. An acknowledgement or a manual switch resets the count.
  *
  * @param count the number of failovers
  * @param lastAtMillis when the last failover completed, or started if it has not, by a leader's wall clock
- * @param suspected true if they {@linkplain Trigger#isSuspicion followed a suspicion}
+ * @param suspected true if they followed a suspicion
  */
 public record ConsecutiveFailovers(int count, long lastAtMillis, boolean suspected) {
     /** No consecutive failovers. */
@@ -16,7 +18,7 @@ public record ConsecutiveFailovers(int count, long lastAtMillis, boolean suspect
      *
      * @param samePrimary true if the old primary continues, so that a suspicion has replaced no server
      */
-    ConsecutiveFailovers afterOutage(WriteOutage outage, boolean samePrimary, long endedAtMillis) {
+    public ConsecutiveFailovers afterOutage(WriteOutage outage, boolean samePrimary, long endedAtMillis) {
         if (count == 0 || lastAtMillis != outage.switchedAtMillis()) {
             return this;
         }

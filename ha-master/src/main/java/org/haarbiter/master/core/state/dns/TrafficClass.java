@@ -1,4 +1,4 @@
-package org.haarbiter.master.core.state;
+package org.haarbiter.master.core.state.dns;
 
 import java.util.Collections;
 import java.util.SortedSet;

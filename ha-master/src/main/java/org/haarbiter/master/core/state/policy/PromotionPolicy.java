@@ -1,4 +1,4 @@
-package org.haarbiter.master.core.state;
+package org.haarbiter.master.core.state.policy;
 
 import java.util.Collections;
 import java.util.SortedMap;
@@ -29,7 +29,7 @@ public record PromotionPolicy(SitePolicy sitePolicy, long catchUpTimeoutMillis, 
         return priority != null && priority == 0;
     }
 
-    PromotionPolicy without(String member) {
+    public PromotionPolicy without(String member) {
         TreeMap<String, Long> remaining = new TreeMap<>(priorities);
         remaining.remove(member);
         return new PromotionPolicy(sitePolicy, catchUpTimeoutMillis, remaining);

@@ -1,4 +1,4 @@
-package org.haarbiter.master.core.state;
+package org.haarbiter.master.core.state.policy;
 
 /** The drills that a group allows, to prove that it can switch. */
 public enum DrillPolicy {

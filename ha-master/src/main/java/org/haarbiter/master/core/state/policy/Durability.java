@@ -1,4 +1,4 @@
-package org.haarbiter.master.core.state;
+package org.haarbiter.master.core.state.policy;
 
 /** A group's guarantee for acknowledged writes. */
 public enum Durability {

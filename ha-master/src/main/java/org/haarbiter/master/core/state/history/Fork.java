@@ -1,4 +1,4 @@
-package org.haarbiter.master.core.state;
+package org.haarbiter.master.core.state.history;
 
 import java.util.List;
 import java.util.stream.Stream;

@@ -1,4 +1,4 @@
-package org.haarbiter.master.core.state;
+package org.haarbiter.master.core.state.history;
 
 import org.jspecify.annotations.Nullable;
 

@@ -1,4 +1,4 @@
-package org.haarbiter.master.core.state;
+package org.haarbiter.master.core.state.audit;
 
 /**
  * The time from the last moment at which the primary is known to have served writes until the decision to replace it. It includes

@@ -1,4 +1,4 @@
-package org.haarbiter.master.core.state;
+package org.haarbiter.master.core.state.dns;
 
 import java.util.ArrayList;
 import java.util.Collections;
@@ -32,7 +32,7 @@ public record ServingMembers(SortedSet<String> healthy, SortedMap<String, Sorted
     }
 
     /** A copy without a member that was removed. */
-    ServingMembers without(String member) {
+    public ServingMembers without(String member) {
         TreeSet<String> remaining = new TreeSet<>(healthy);
         remaining.remove(member);
         TreeMap<String, SortedSet<String>> remainingHosts = new TreeMap<>(hosts);
@@ -46,7 +46,7 @@ public record ServingMembers(SortedSet<String> healthy, SortedMap<String, Sorted
     }
 
     /** The changes since the earlier state, as text for operators. */
-    String describeChanges(ServingMembers before) {
+    public String describeChanges(ServingMembers before) {
         List<String> changes = new ArrayList<>();
         TreeSet<String> all = new TreeSet<>(healthy);
         all.addAll(before.healthy);

@@ -1,4 +1,4 @@
-package org.haarbiter.master.core.state;
+package org.haarbiter.master.core.state.history;
 
 import java.util.Collections;
 import java.util.SortedSet;
@@ -19,15 +19,15 @@ public record MembershipHistory(SortedSet<String> accepted, SortedSet<String> re
         removed = Collections.unmodifiableSortedSet(new TreeSet<>(removed));
     }
 
-    MembershipHistory withAccepted(String member) {
+    public MembershipHistory withAccepted(String member) {
         return new MembershipHistory(plus(accepted, member), removed);
     }
 
-    MembershipHistory withJoined(String member) {
+    public MembershipHistory withJoined(String member) {
         return new MembershipHistory(minus(accepted, member), minus(removed, member));
     }
 
-    MembershipHistory withRemoved(String member) {
+    public MembershipHistory withRemoved(String member) {
         return new MembershipHistory(accepted, plus(removed, member));
     }
 

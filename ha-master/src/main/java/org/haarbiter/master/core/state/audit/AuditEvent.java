@@ -1,4 +1,4 @@
-package org.haarbiter.master.core.state;
+package org.haarbiter.master.core.state.audit;
 
 import java.util.Collections;
 import java.util.SortedMap;
@@ -31,7 +31,7 @@ public record AuditEvent(
         @Nullable SwitchFacts facts) {
     /**
      * Maximum total length of the message and details, in characters. Every master keeps
-     * {@link ClusterState#MAX_RECENT_EVENTS} events in memory.
+     * {@code ClusterState.MAX_RECENT_EVENTS} events in memory.
      */
     private static final int MAX_LENGTH = 10_000;
 

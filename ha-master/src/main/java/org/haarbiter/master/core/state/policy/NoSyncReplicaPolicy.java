@@ -1,4 +1,4 @@
-package org.haarbiter.master.core.state;
+package org.haarbiter.master.core.state.policy;
 
 /** What happens to a lossless group's writes when no sync replica is left. */
 public enum NoSyncReplicaPolicy {

@@ -1,4 +1,4 @@
-package org.haarbiter.master.core.state;
+package org.haarbiter.master.core.state.policy;
 
 import org.haarbiter.common.model.text.EnumLabels;
 

@@ -1,8 +1,9 @@
-package org.haarbiter.master.core.state;
+package org.haarbiter.master.core.state.history;
 
 import java.util.ArrayList;
 import java.util.List;
 import org.haarbiter.common.model.EpochStamp;
+import org.haarbiter.master.core.state.audit.AuditEvent;
 
 /**
  * The tokens of the newest decisions about a group, by which a leader recognizes the {@link EpochStamp}s that its own log issued.
@@ -32,16 +33,16 @@ public record Revisions(long newest, List<Long> tokens) {
         return new Revisions(newest + 1, retained);
     }
 
-    static long token(long index, long timestampMillis) {
+    public static long token(long index, long timestampMillis) {
         return (index << 44) ^ timestampMillis;
     }
 
-    long newestToken() {
+    public long newestToken() {
         return tokens.isEmpty() ? 0 : tokens.get(tokens.size() - 1);
     }
 
     /** True if the stamp belongs to one of these decisions, or is too old to check. */
-    boolean includes(EpochStamp stamp) {
+    public boolean includes(EpochStamp stamp) {
         long age = newest - stamp.revision();
         return age >= 0 && (age >= tokens.size() || tokens.get(tokens.size() - 1 - (int) age) == stamp.token());
     }

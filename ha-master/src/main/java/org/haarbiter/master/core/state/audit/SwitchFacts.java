@@ -1,4 +1,4 @@
-package org.haarbiter.master.core.state;
+package org.haarbiter.master.core.state.audit;
 
 import java.util.Collections;
 import java.util.SortedMap;
@@ -7,7 +7,7 @@ import org.haarbiter.common.model.Proof;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The typed part of an audit event that is a {@link SwitchStep} or a {@link ReportEntries.OutageRecorded}. Reports and metrics read it.
+ * The typed part of an audit event that is a {@link SwitchStep} or a {@code ReportEntries.OutageRecorded}. Reports and metrics read it.
  *
  * @param outage the outage that the step starts, continues or ends; null for any other step, including those of an adoption
  * @param proof the proof of the selection that the step makes or completes; null for any other step

@@ -1,4 +1,4 @@
-package org.haarbiter.master.core.state;
+package org.haarbiter.master.core.state.audit;
 
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
