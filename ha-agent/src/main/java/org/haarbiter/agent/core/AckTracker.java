@@ -1,7 +1,7 @@
 package org.haarbiter.agent.core;
 
 import org.haarbiter.agent.engine.Observation;
-import org.haarbiter.common.model.Goal;
+import org.haarbiter.common.model.goal.Goal;
 import org.jspecify.annotations.Nullable;
 
 /** Tracks the required acks of the writable server, as last set or observed. Not thread-safe. */

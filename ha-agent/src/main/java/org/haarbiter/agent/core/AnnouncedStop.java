@@ -1,6 +1,6 @@
 package org.haarbiter.agent.core;
 
-import org.haarbiter.common.model.SwitchoverRequest;
+import org.haarbiter.common.model.report.SwitchoverRequest;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -2,9 +2,9 @@ package org.haarbiter.agent.core;
 
 import org.haarbiter.agent.engine.EngineCapabilities;
 import org.haarbiter.agent.engine.Observation;
-import org.haarbiter.common.model.Goal;
-import org.haarbiter.common.model.RoleGoal;
-import org.haarbiter.common.model.TargetRole;
+import org.haarbiter.common.model.goal.Goal;
+import org.haarbiter.common.model.goal.RoleGoal;
+import org.haarbiter.common.model.goal.TargetRole;
 import org.jspecify.annotations.Nullable;
 
 /**

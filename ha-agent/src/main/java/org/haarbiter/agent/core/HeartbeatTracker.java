@@ -1,8 +1,8 @@
 package org.haarbiter.agent.core;
 
 import java.util.ArrayDeque;
-import org.haarbiter.common.model.Goal;
-import org.haarbiter.common.model.HeartbeatResponse;
+import org.haarbiter.common.model.goal.Goal;
+import org.haarbiter.common.model.goal.HeartbeatResponse;
 import org.jspecify.annotations.Nullable;
 
 /** Tracks sent heartbeats and decides which responses to accept. Not thread-safe. */

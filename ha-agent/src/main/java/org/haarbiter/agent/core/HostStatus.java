@@ -3,15 +3,15 @@ package org.haarbiter.agent.core;
 import java.util.Collections;
 import java.util.List;
 import java.util.SortedMap;
-import org.haarbiter.common.model.ConnectivityFailure;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.common.model.MemberReport;
-import org.haarbiter.common.model.PreparationStatus;
 import org.haarbiter.common.model.Problem;
-import org.haarbiter.common.model.ResourceUsage;
-import org.haarbiter.common.model.SwitchoverRequest;
-import org.haarbiter.common.model.VirtualIpStatus;
-import org.haarbiter.common.model.WatchdogStatus;
+import org.haarbiter.common.model.report.ConnectivityFailure;
+import org.haarbiter.common.model.report.MemberReport;
+import org.haarbiter.common.model.report.PreparationStatus;
+import org.haarbiter.common.model.report.ResourceUsage;
+import org.haarbiter.common.model.report.SwitchoverRequest;
+import org.haarbiter.common.model.report.VirtualIpStatus;
+import org.haarbiter.common.model.report.WatchdogStatus;
 import org.jspecify.annotations.Nullable;
 
 /**

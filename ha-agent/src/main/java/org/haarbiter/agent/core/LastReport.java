@@ -1,8 +1,8 @@
 package org.haarbiter.agent.core;
 
 import java.util.Objects;
-import org.haarbiter.common.model.DataValidity;
-import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.report.DataValidity;
+import org.haarbiter.common.model.report.MemberReport;
 import org.jspecify.annotations.Nullable;
 
 /** The last report sent to the masters. A change from it triggers an immediate heartbeat. Not thread-safe. */

@@ -2,11 +2,11 @@ package org.haarbiter.agent.core;
 
 import java.util.List;
 import java.util.function.Predicate;
-import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.PeerLeaseRequest;
 import org.haarbiter.common.model.PeerLeaseResponse;
-import org.haarbiter.common.model.PeerLeaseStatus;
-import org.haarbiter.common.model.TargetRole;
+import org.haarbiter.common.model.goal.Goal;
+import org.haarbiter.common.model.goal.TargetRole;
+import org.haarbiter.common.model.report.PeerLeaseStatus;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -5,12 +5,12 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.PeerLeaseRequest;
 import org.haarbiter.common.model.PeerLeaseResponse;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
-import org.haarbiter.common.model.TargetRole;
+import org.haarbiter.common.model.goal.Goal;
+import org.haarbiter.common.model.goal.TargetRole;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -1,9 +1,9 @@
 package org.haarbiter.agent.core;
 
-import org.haarbiter.common.model.Goal;
-import org.haarbiter.common.model.Peer;
-import org.haarbiter.common.model.TargetRole;
 import org.haarbiter.common.model.WindowedMax;
+import org.haarbiter.common.model.goal.Goal;
+import org.haarbiter.common.model.goal.Peer;
+import org.haarbiter.common.model.goal.TargetRole;
 import org.jspecify.annotations.Nullable;
 
 /**

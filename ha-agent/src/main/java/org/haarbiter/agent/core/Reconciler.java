@@ -7,18 +7,18 @@ import org.haarbiter.agent.engine.FollowRequest;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.PromoteRequest;
 import org.haarbiter.agent.engine.ReplicationThreads;
-import org.haarbiter.common.model.DataValidity;
-import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Leases;
-import org.haarbiter.common.model.NeededThreads;
-import org.haarbiter.common.model.PreparationTask;
-import org.haarbiter.common.model.PreparationTask.Action;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
-import org.haarbiter.common.model.RoleGoal;
-import org.haarbiter.common.model.TargetRole;
+import org.haarbiter.common.model.goal.Goal;
+import org.haarbiter.common.model.goal.NeededThreads;
+import org.haarbiter.common.model.goal.PreparationTask;
+import org.haarbiter.common.model.goal.PreparationTask.Action;
+import org.haarbiter.common.model.goal.RoleGoal;
+import org.haarbiter.common.model.goal.TargetRole;
 import org.haarbiter.common.model.position.Position;
+import org.haarbiter.common.model.report.DataValidity;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -160,7 +160,7 @@ final class Reconciler {
         return fencedPositionStale ? 0 : state.fencedEpoch();
     }
 
-    /** See {@link org.haarbiter.common.model.AgentStatus#acksDisabled}. Model rule: {@code LEAVE_CONFIRMED}. */
+    /** See {@link org.haarbiter.common.model.report.AgentStatus#acksDisabled}. Model rule: {@code LEAVE_CONFIRMED}. */
     boolean acksDisabled(Observation server, @Nullable Goal goal) {
         return followsWithoutAcks
                 && !server.sendsAcks()
@@ -206,7 +206,7 @@ final class Reconciler {
         return failure != null ? failure : eviction.failure();
     }
 
-    /** See {@link org.haarbiter.common.model.AgentStatus#commandFailure}. */
+    /** See {@link org.haarbiter.common.model.report.AgentStatus#commandFailure}. */
     String reportedFailure() {
         Problem last = failure != null && promotionTimedOut ? null : failure();
         return last == null ? "" : last.message();

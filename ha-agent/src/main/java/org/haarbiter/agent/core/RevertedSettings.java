@@ -4,10 +4,10 @@ import java.util.List;
 import java.util.TreeMap;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.ReplicationThreads;
-import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
-import org.haarbiter.common.model.RoleGoal;
+import org.haarbiter.common.model.goal.Goal;
+import org.haarbiter.common.model.goal.RoleGoal;
 
 /** Tracks external changes to server settings, and reports them to operators for a while after they were reverted. */
 final class RevertedSettings {

@@ -1,9 +1,9 @@
 package org.haarbiter.agent.core;
 
 import org.haarbiter.agent.engine.Observation;
-import org.haarbiter.common.model.Goal;
-import org.haarbiter.common.model.ServerState;
-import org.haarbiter.common.model.TargetRole;
+import org.haarbiter.common.model.goal.Goal;
+import org.haarbiter.common.model.goal.TargetRole;
+import org.haarbiter.common.model.report.ServerState;
 import org.jspecify.annotations.Nullable;
 
 /**

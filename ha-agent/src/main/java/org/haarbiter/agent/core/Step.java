@@ -2,9 +2,9 @@ package org.haarbiter.agent.core;
 
 import org.haarbiter.agent.engine.FollowRequest;
 import org.haarbiter.agent.engine.PromoteRequest;
-import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.common.model.TargetRole;
+import org.haarbiter.common.model.goal.Goal;
+import org.haarbiter.common.model.goal.TargetRole;
 import org.jspecify.annotations.Nullable;
 
 /** An idempotent command to the engine. */

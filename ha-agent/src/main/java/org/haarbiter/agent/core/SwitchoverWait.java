@@ -1,11 +1,11 @@
 package org.haarbiter.agent.core;
 
-import org.haarbiter.common.model.Goal;
-import org.haarbiter.common.model.MemberReport;
-import org.haarbiter.common.model.RoleGoal;
-import org.haarbiter.common.model.ServerState;
-import org.haarbiter.common.model.SwitchoverRequest;
-import org.haarbiter.common.model.TargetRole;
+import org.haarbiter.common.model.goal.Goal;
+import org.haarbiter.common.model.goal.RoleGoal;
+import org.haarbiter.common.model.goal.TargetRole;
+import org.haarbiter.common.model.report.MemberReport;
+import org.haarbiter.common.model.report.ServerState;
+import org.haarbiter.common.model.report.SwitchoverRequest;
 import org.jspecify.annotations.Nullable;
 
 /**

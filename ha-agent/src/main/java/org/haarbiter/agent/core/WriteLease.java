@@ -1,7 +1,7 @@
 package org.haarbiter.agent.core;
 
-import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.WindowedMax;
+import org.haarbiter.common.model.goal.Goal;
 
 /**
  * The lease to accept writes in one epoch. Granted by the leader or by all peers together; expires by the local clock.

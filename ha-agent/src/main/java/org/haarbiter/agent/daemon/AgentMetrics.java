@@ -9,10 +9,10 @@ import java.util.List;
 import java.util.Locale;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import org.haarbiter.common.model.Goal;
-import org.haarbiter.common.model.MemberReport;
-import org.haarbiter.common.model.ServerState;
-import org.haarbiter.common.model.TargetRole;
+import org.haarbiter.common.model.goal.Goal;
+import org.haarbiter.common.model.goal.TargetRole;
+import org.haarbiter.common.model.report.MemberReport;
+import org.haarbiter.common.model.report.ServerState;
 
 /** The agent's Prometheus metrics, computed from the latest report on each scrape. Thread-safe. */
 final class AgentMetrics extends Collector {

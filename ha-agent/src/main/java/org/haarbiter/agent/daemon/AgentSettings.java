@@ -13,7 +13,7 @@ import org.haarbiter.agent.engine.EngineSettings;
 import org.haarbiter.common.logging.LogSettings;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
-import org.haarbiter.common.model.VirtualIpStatus;
+import org.haarbiter.common.model.report.VirtualIpStatus;
 import org.haarbiter.common.model.text.EnumLabels;
 import org.haarbiter.common.settings.SettingsException;
 import org.haarbiter.common.settings.SettingsReader;

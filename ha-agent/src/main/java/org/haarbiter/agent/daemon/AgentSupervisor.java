@@ -6,7 +6,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.haarbiter.agent.core.HandedOverLease;
 import org.haarbiter.common.logging.Logging;
-import org.haarbiter.common.model.SwitchoverRequest;
+import org.haarbiter.common.model.report.SwitchoverRequest;
 import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.settings.SettingsException;

@@ -11,8 +11,8 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.haarbiter.agent.core.MemberIdentity;
 import org.haarbiter.agent.core.ServerHealth;
-import org.haarbiter.common.model.ServerState;
-import org.haarbiter.common.model.TargetRole;
+import org.haarbiter.common.model.goal.TargetRole;
+import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.common.time.Ticker;
 import org.jspecify.annotations.Nullable;
 

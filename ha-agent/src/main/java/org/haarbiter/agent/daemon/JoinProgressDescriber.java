@@ -3,12 +3,12 @@ package org.haarbiter.agent.daemon;
 import org.haarbiter.agent.core.ServerHealth;
 import org.haarbiter.common.join.JoinProgress;
 import org.haarbiter.common.join.JoinProgress.State;
-import org.haarbiter.common.model.Goal;
-import org.haarbiter.common.model.MemberReport;
-import org.haarbiter.common.model.PreparationStatus;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
-import org.haarbiter.common.model.TargetRole;
+import org.haarbiter.common.model.goal.Goal;
+import org.haarbiter.common.model.goal.TargetRole;
+import org.haarbiter.common.model.report.MemberReport;
+import org.haarbiter.common.model.report.PreparationStatus;
 import org.jspecify.annotations.Nullable;
 
 /** Derives the {@link JoinProgress} from an agent's latest goal and report. Stateless. */

@@ -7,7 +7,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import org.haarbiter.agent.engine.disk.StateFile;
-import org.haarbiter.common.model.ServerKill;
+import org.haarbiter.common.model.report.ServerKill;
 import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonThreads;
 import org.jspecify.annotations.Nullable;

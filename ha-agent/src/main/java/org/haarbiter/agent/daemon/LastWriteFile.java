@@ -33,7 +33,7 @@ final class LastWriteFile {
         lastMillis = Math.max(0, Math.min(persistedMillis, nowMillis));
     }
 
-    /** Records the server's state, and returns {@link org.haarbiter.common.model.AgentStatus#writableUntilMillis}. Never blocks. */
+    /** Records the server's state, and returns {@link org.haarbiter.common.model.report.AgentStatus#writableUntilMillis}. Never blocks. */
     synchronized long update(boolean servesWrites, boolean replicates, long nowMillis) {
         serving = servesWrites;
         lastMillis = servesWrites ? nowMillis : replicates ? 0 : lastMillis;

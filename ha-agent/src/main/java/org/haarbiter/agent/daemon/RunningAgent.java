@@ -18,7 +18,7 @@ import org.haarbiter.agent.process.ProcessTable;
 import org.haarbiter.common.http.HttpListener.Reply;
 import org.haarbiter.common.http.HttpListener.Request;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.common.model.SwitchoverRequest;
+import org.haarbiter.common.model.report.SwitchoverRequest;
 import org.haarbiter.common.ratelimit.ConnectionLimits;
 import org.haarbiter.common.ratelimit.RejectionMetrics;
 import org.haarbiter.common.settings.SettingsException;

@@ -12,7 +12,7 @@ import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.GracePeriod;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.process.HostLock;
-import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.common.model.text.ErrorText;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;

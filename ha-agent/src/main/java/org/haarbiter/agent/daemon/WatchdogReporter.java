@@ -6,7 +6,7 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
-import org.haarbiter.common.model.WatchdogStatus;
+import org.haarbiter.common.model.report.WatchdogStatus;
 import org.haarbiter.common.settings.Timing;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;

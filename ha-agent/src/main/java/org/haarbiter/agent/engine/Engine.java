@@ -5,10 +5,10 @@ import java.time.Duration;
 import java.util.List;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
-import org.haarbiter.common.model.ConnectivityFailure;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.common.model.ResourceUsage;
-import org.haarbiter.common.model.TargetRole;
+import org.haarbiter.common.model.goal.TargetRole;
+import org.haarbiter.common.model.report.ConnectivityFailure;
+import org.haarbiter.common.model.report.ResourceUsage;
 import org.haarbiter.common.ratelimit.ConnectionLimits;
 import org.jspecify.annotations.Nullable;
 

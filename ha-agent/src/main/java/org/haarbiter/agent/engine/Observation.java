@@ -2,24 +2,24 @@ package org.haarbiter.agent.engine;
 
 import java.util.ArrayList;
 import java.util.List;
-import org.haarbiter.common.model.AckStatus;
-import org.haarbiter.common.model.CheckResults;
-import org.haarbiter.common.model.ClusterNode;
-import org.haarbiter.common.model.DataValidity;
-import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
-import org.haarbiter.common.model.ReplicationStatus;
-import org.haarbiter.common.model.ServerFacts;
-import org.haarbiter.common.model.ServerState;
-import org.haarbiter.common.model.ServerStatus;
-import org.haarbiter.common.model.ShardStatus;
-import org.haarbiter.common.model.StateCause;
+import org.haarbiter.common.model.report.AckStatus;
+import org.haarbiter.common.model.report.CheckResults;
+import org.haarbiter.common.model.report.ClusterNode;
+import org.haarbiter.common.model.report.DataValidity;
+import org.haarbiter.common.model.report.MemberReport;
+import org.haarbiter.common.model.report.ReplicationStatus;
+import org.haarbiter.common.model.report.ServerFacts;
+import org.haarbiter.common.model.report.ServerState;
+import org.haarbiter.common.model.report.ServerStatus;
+import org.haarbiter.common.model.report.ShardStatus;
+import org.haarbiter.common.model.report.StateCause;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The result of one probe of the server. Fields have the same meaning as in
- * {@link org.haarbiter.common.model.MemberReport}.
+ * {@link org.haarbiter.common.model.report.MemberReport}.
  *
  * @param server the state of the server and its process
  * @param replication the server's source and positions

@@ -1,9 +1,9 @@
 package org.haarbiter.agent.engine;
 
-import org.haarbiter.common.model.DataContents;
-import org.haarbiter.common.model.DataValidity;
-import org.haarbiter.common.model.MemberReport;
-import org.haarbiter.common.model.PriorPosition;
+import org.haarbiter.common.model.report.DataContents;
+import org.haarbiter.common.model.report.DataValidity;
+import org.haarbiter.common.model.report.MemberReport;
+import org.haarbiter.common.model.report.PriorPosition;
 
 /**
  * What an engine knows about its server's data. Fields have the same meaning as in {@link MemberReport.DataStatus}.

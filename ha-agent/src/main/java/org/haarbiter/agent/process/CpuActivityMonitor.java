@@ -4,7 +4,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import org.haarbiter.common.model.StateCause;
+import org.haarbiter.common.model.report.StateCause;
 
 /**
  * Decides how long a server may leave a request unanswered, from what its process is doing. A server that works or waits is slow, not

@@ -3,7 +3,7 @@ package org.haarbiter.agent.core;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.concurrent.TimeUnit;
-import org.haarbiter.common.model.SwitchoverRequest;
+import org.haarbiter.common.model.report.SwitchoverRequest;
 import org.junit.jupiter.api.Test;
 
 class AnnouncedStopTest {

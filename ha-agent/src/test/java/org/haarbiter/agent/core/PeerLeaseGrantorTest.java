@@ -6,11 +6,11 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Predicate;
 import org.haarbiter.common.model.EpochStamp;
-import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.PeerLeaseRequest;
-import org.haarbiter.common.model.PeerList;
-import org.haarbiter.common.model.RoleGoal;
+import org.haarbiter.common.model.goal.Goal;
+import org.haarbiter.common.model.goal.PeerList;
+import org.haarbiter.common.model.goal.RoleGoal;
 import org.junit.jupiter.api.Test;
 
 /** An attacker with one agent's key requests peer leases in order to block failover when the primary's host fails. */

@@ -5,11 +5,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.ArrayList;
 import java.util.List;
 import org.haarbiter.agent.core.PrimaryProber.Probe;
-import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.common.model.Peer;
-import org.haarbiter.common.model.PeerList;
-import org.haarbiter.common.model.RoleGoal;
+import org.haarbiter.common.model.goal.Goal;
+import org.haarbiter.common.model.goal.Peer;
+import org.haarbiter.common.model.goal.PeerList;
+import org.haarbiter.common.model.goal.RoleGoal;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 

@@ -2,10 +2,10 @@ package org.haarbiter.agent.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.common.model.RoleGoal;
-import org.haarbiter.common.model.TargetRole;
+import org.haarbiter.common.model.goal.Goal;
+import org.haarbiter.common.model.goal.RoleGoal;
+import org.haarbiter.common.model.goal.TargetRole;
 import org.junit.jupiter.api.Test;
 
 class RebuildStepTest {

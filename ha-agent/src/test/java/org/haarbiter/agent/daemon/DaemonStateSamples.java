@@ -25,7 +25,7 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MasterAddresses;
 import org.haarbiter.common.model.Roster;
 import org.haarbiter.common.model.ServerChange.Purpose;
-import org.haarbiter.common.model.ServerKill;
+import org.haarbiter.common.model.report.ServerKill;
 import org.haarbiter.common.model.text.EnumLabels;
 import org.haarbiter.common.polling.Eventually;
 import org.haarbiter.common.settings.Credentials;

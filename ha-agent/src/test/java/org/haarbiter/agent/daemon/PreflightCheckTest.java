@@ -10,14 +10,14 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.Observation;
-import org.haarbiter.common.model.AckStatus;
-import org.haarbiter.common.model.CheckResults;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
-import org.haarbiter.common.model.ReplicationStatus;
-import org.haarbiter.common.model.ServerState;
-import org.haarbiter.common.model.ServerStatus;
+import org.haarbiter.common.model.report.AckStatus;
+import org.haarbiter.common.model.report.CheckResults;
+import org.haarbiter.common.model.report.ReplicationStatus;
+import org.haarbiter.common.model.report.ServerState;
+import org.haarbiter.common.model.report.ServerStatus;
 import org.junit.jupiter.api.Test;
 
 class PreflightCheckTest {

@@ -20,7 +20,7 @@ import org.haarbiter.agent.daemon.WatchdogConnection.Hello;
 import org.haarbiter.agent.engine.EngineSettings;
 import org.haarbiter.common.logging.LogSettings;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.common.model.WatchdogStatus;
+import org.haarbiter.common.model.report.WatchdogStatus;
 import org.haarbiter.common.polling.Eventually;
 import org.haarbiter.common.settings.Timing;
 import org.junit.jupiter.api.AfterEach;

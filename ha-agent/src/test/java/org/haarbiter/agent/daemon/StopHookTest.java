@@ -23,7 +23,7 @@ import org.haarbiter.agent.engine.memory.MemoryEngine;
 import org.haarbiter.agent.engine.memory.MemoryFleet;
 import org.haarbiter.agent.engine.memory.MemoryServer;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.report.ServerState;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 

@@ -3,7 +3,7 @@ package org.haarbiter.agent.daemon;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
-import org.haarbiter.common.model.ResourceUsage;
+import org.haarbiter.common.model.report.ResourceUsage;
 import org.junit.jupiter.api.Test;
 
 class UsageSamplerTest {

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.nio.file.Path;
 import java.util.Map;
-import org.haarbiter.common.model.WatchdogStatus;
+import org.haarbiter.common.model.report.WatchdogStatus;
 import org.haarbiter.common.settings.Timing;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;

@@ -9,7 +9,7 @@ import java.util.List;
 import java.util.Locale;
 import org.haarbiter.common.api.ReportView;
 import org.haarbiter.common.model.Problem;
-import org.haarbiter.common.model.ResourceUsage;
+import org.haarbiter.common.model.report.ResourceUsage;
 
 /**
  * A report as people read it: in a terminal, or through {@link ReportHtml}.

@@ -2,11 +2,11 @@ package org.haarbiter.common.transport;
 
 import io.netty.channel.Channel;
 import java.util.function.Supplier;
-import org.haarbiter.common.model.HeartbeatResponse;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.PasswordTask;
 import org.haarbiter.common.model.PeerLeaseResponse;
 import org.haarbiter.common.model.Roster;
+import org.haarbiter.common.model.goal.HeartbeatResponse;
 import org.haarbiter.common.protocol.LinkFrame;
 import org.haarbiter.common.protocol.MessageEncoder;
 import org.haarbiter.common.protocol.WireException;

@@ -1,8 +1,8 @@
 package org.haarbiter.common.transport;
 
 import java.nio.ByteBuffer;
-import org.haarbiter.common.model.Heartbeat;
-import org.haarbiter.common.model.HeartbeatResponse;
+import org.haarbiter.common.model.goal.HeartbeatResponse;
+import org.haarbiter.common.model.report.Heartbeat;
 import org.haarbiter.common.protocol.LinkFrame;
 import org.haarbiter.common.protocol.MessageDecoder;
 import org.haarbiter.common.protocol.MessageEncoder;

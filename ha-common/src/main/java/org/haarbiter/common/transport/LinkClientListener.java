@@ -1,10 +1,10 @@
 package org.haarbiter.common.transport;
 
-import org.haarbiter.common.model.HeartbeatResponse;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.PasswordTask;
 import org.haarbiter.common.model.PeerLeaseResponse;
 import org.haarbiter.common.model.Roster;
+import org.haarbiter.common.model.goal.HeartbeatResponse;
 
 /**
  * Receives the events of an agent's link to one master or to another agent of its group. Called on the event loop; must

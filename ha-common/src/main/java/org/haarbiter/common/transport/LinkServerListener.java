@@ -1,7 +1,7 @@
 package org.haarbiter.common.transport;
 
-import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.common.model.PeerLeaseRequest;
+import org.haarbiter.common.model.report.Heartbeat;
 import org.haarbiter.common.protocol.WireException;
 
 /**

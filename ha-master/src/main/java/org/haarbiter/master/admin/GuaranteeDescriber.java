@@ -6,7 +6,7 @@ import java.util.SortedMap;
 import org.haarbiter.common.api.WhyView.Guarantee;
 import org.haarbiter.common.model.DurationFormat;
 import org.haarbiter.common.model.Problem;
-import org.haarbiter.common.model.WatchdogStatus;
+import org.haarbiter.common.model.report.WatchdogStatus;
 import org.haarbiter.master.core.observed.EligibilityCheck;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.Nanos;

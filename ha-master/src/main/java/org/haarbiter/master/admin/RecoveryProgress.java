@@ -2,7 +2,7 @@ package org.haarbiter.master.admin;
 
 import java.util.ArrayList;
 import java.util.List;
-import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.MemberClock;
 import org.haarbiter.master.core.observed.Nanos;

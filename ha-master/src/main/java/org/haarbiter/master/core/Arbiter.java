@@ -7,12 +7,12 @@ import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import org.haarbiter.common.api.AdminCommand;
-import org.haarbiter.common.model.Goal;
-import org.haarbiter.common.model.Heartbeat;
-import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerChange.Purpose;
+import org.haarbiter.common.model.goal.Goal;
+import org.haarbiter.common.model.report.Heartbeat;
+import org.haarbiter.common.model.report.MemberReport;
 import org.haarbiter.master.core.commands.AddressCommands;
 import org.haarbiter.master.core.commands.CommandTable;
 import org.haarbiter.master.core.commands.CommandValidator;
@@ -653,7 +653,7 @@ public final class Arbiter {
         return tracker == null ? null : errorIsolation.runIsolated(group, () -> tracker.goal(state, member, term()));
     }
 
-    /** The goal of a {@linkplain org.haarbiter.common.model.HeartbeatResponse#advisory response} that is not enforced; null for none. */
+    /** The goal of a {@linkplain org.haarbiter.common.model.goal.HeartbeatResponse#advisory response} that is not enforced; null for none. */
     public @Nullable Goal advisoryGoal(String group, String member) {
         GroupTracker tracker = trackers.get(group);
         return tracker == null || !isLeader()

@@ -1,7 +1,7 @@
 package org.haarbiter.master.core;
 
 import java.util.Collection;
-import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.MemberClock;
 import org.haarbiter.master.core.observed.ReceivedReport;

@@ -5,8 +5,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import org.haarbiter.common.model.MemberReport;
-import org.haarbiter.common.model.ServerKill;
+import org.haarbiter.common.model.report.MemberReport;
+import org.haarbiter.common.model.report.ServerKill;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.history.LoggedKills;
 

@@ -2,8 +2,8 @@ package org.haarbiter.master.core;
 
 import java.util.ArrayDeque;
 import java.util.Locale;
-import org.haarbiter.common.model.MemberReport;
-import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.report.MemberReport;
+import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.ReportEntries.OutageRecorded;

@@ -1,7 +1,7 @@
 package org.haarbiter.master.core;
 
-import org.haarbiter.common.model.MemberReport;
-import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.report.MemberReport;
+import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.state.Group;

@@ -44,7 +44,7 @@ import org.haarbiter.common.api.TransitionView;
 import org.haarbiter.common.api.WhyView;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MasterAddresses;
-import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.report.MemberReport;
 import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.protocol.FormatVersion;

@@ -13,7 +13,7 @@ import java.util.SortedMap;
 import java.util.SortedSet;
 import org.haarbiter.common.model.DataLoss;
 import org.haarbiter.common.model.Proof;
-import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.endpoints.CheckedEndpoint;
 import org.haarbiter.master.core.endpoints.EndpointGroup;

@@ -12,7 +12,7 @@ import java.util.regex.Pattern;
 import org.haarbiter.common.api.DnsView;
 import org.haarbiter.common.api.PolicyPatch;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.common.model.StampAuthenticator;
+import org.haarbiter.common.model.goal.StampAuthenticator;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.settings.Credentials;
 import org.haarbiter.common.settings.SettingsException;

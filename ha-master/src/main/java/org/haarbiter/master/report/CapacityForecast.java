@@ -3,7 +3,7 @@ package org.haarbiter.master.report;
 import java.util.ArrayList;
 import java.util.List;
 import org.haarbiter.common.api.ReportView;
-import org.haarbiter.common.model.ResourceUsage;
+import org.haarbiter.common.model.report.ResourceUsage;
 import org.haarbiter.master.core.reports.ReportState;
 
 /** Fits a straight line to the daily peaks of one resource by least squares, and finds where it reaches the limit. Pure. */

@@ -11,8 +11,8 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import org.haarbiter.common.api.ReportView;
-import org.haarbiter.common.model.MemberReport;
-import org.haarbiter.common.model.ResourceUsage;
+import org.haarbiter.common.model.report.MemberReport;
+import org.haarbiter.common.model.report.ResourceUsage;
 import org.haarbiter.master.core.reports.ReportState;
 import org.haarbiter.master.core.state.ClusterState;
 

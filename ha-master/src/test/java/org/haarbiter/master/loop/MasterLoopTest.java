@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
-import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.report.Heartbeat;
 import org.haarbiter.common.time.Ticker;
 import org.haarbiter.master.codec.StateCodec;
 import org.haarbiter.master.core.Arbiter;

@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import org.haarbiter.common.api.ReportView;
-import org.haarbiter.common.model.ResourceUsage;
+import org.haarbiter.common.model.report.ResourceUsage;
 import org.haarbiter.master.core.reports.ReportState;
 import org.junit.jupiter.api.Test;
 

@@ -13,7 +13,7 @@ import java.util.function.LongFunction;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.CommandResult;
 import org.haarbiter.common.api.ReportView;
-import org.haarbiter.common.model.ResourceUsage;
+import org.haarbiter.common.model.report.ResourceUsage;
 import org.haarbiter.master.core.reports.ReportState;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.FleetEntries;

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.List;
 import java.util.Objects;
 import java.util.TreeMap;
-import org.haarbiter.common.model.RoleGoal;
+import org.haarbiter.common.model.goal.RoleGoal;
 import org.haarbiter.common.scenario.ScenarioLine;
 import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.observed.PeerLivenessReport.MemberName;

@@ -8,7 +8,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
 import java.util.function.Predicate;
-import org.haarbiter.common.model.Goal;
+import org.haarbiter.common.model.goal.Goal;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.observed.DefaultPolicies;

@@ -1,7 +1,7 @@
 package org.haarbiter.sim;
 
-import org.haarbiter.common.model.MemberReport;
-import org.haarbiter.common.model.ReplicaConnections.Connection;
+import org.haarbiter.common.model.report.MemberReport;
+import org.haarbiter.common.model.report.ReplicaConnections.Connection;
 import org.haarbiter.master.core.state.Group;
 
 /**

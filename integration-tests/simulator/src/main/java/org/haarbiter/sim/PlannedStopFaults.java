@@ -2,7 +2,7 @@ package org.haarbiter.sim;
 
 import java.util.Locale;
 import org.haarbiter.agent.core.SwitchoverWait;
-import org.haarbiter.common.model.SwitchoverRequest;
+import org.haarbiter.common.model.report.SwitchoverRequest;
 import org.haarbiter.master.core.state.Group;
 
 /**

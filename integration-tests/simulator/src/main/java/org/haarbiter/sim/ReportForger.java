@@ -4,7 +4,7 @@ import java.lang.reflect.RecordComponent;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.report.MemberReport;
 import org.jspecify.annotations.Nullable;
 
 /** Falsifies the fields of reports. It finds them by reflection, so that a new field is covered without a change here. */

@@ -6,7 +6,7 @@ import java.util.Objects;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import org.haarbiter.common.api.AdminCommand;
-import org.haarbiter.common.model.TargetRole;
+import org.haarbiter.common.model.goal.TargetRole;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Phase;
 

@@ -1,8 +1,8 @@
 package org.haarbiter.sim;
 
-import org.haarbiter.common.model.HeartbeatResponse;
 import org.haarbiter.common.model.PeerLeaseRequest;
 import org.haarbiter.common.model.PeerLeaseResponse;
+import org.haarbiter.common.model.goal.HeartbeatResponse;
 
 /** A simulated agent, as the masters and its peers see it. */
 abstract class SimAgentProcess extends SimProcess {

@@ -3,7 +3,7 @@ package org.haarbiter.sim;
 import org.haarbiter.agent.core.Step;
 import org.haarbiter.agent.engine.EngineCapabilities;
 import org.haarbiter.agent.engine.Observation;
-import org.haarbiter.common.model.TargetRole;
+import org.haarbiter.common.model.goal.TargetRole;
 import org.jspecify.annotations.Nullable;
 
 /** The agent of a {@link SimClusterNode}. Each step does what {@code RedisClusterEngine} does. */

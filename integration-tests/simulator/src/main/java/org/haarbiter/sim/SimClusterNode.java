@@ -4,13 +4,13 @@ import java.util.List;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import org.haarbiter.agent.engine.Observation;
-import org.haarbiter.common.model.AckStatus;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.common.model.ReplicationStatus;
-import org.haarbiter.common.model.ServerState;
-import org.haarbiter.common.model.ServerStatus;
-import org.haarbiter.common.model.ShardStatus;
-import org.haarbiter.common.model.TargetRole;
+import org.haarbiter.common.model.goal.TargetRole;
+import org.haarbiter.common.model.report.AckStatus;
+import org.haarbiter.common.model.report.ReplicationStatus;
+import org.haarbiter.common.model.report.ServerState;
+import org.haarbiter.common.model.report.ServerStatus;
+import org.haarbiter.common.model.report.ShardStatus;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -9,13 +9,13 @@ import org.haarbiter.agent.core.Step;
 import org.haarbiter.agent.engine.EngineCapabilities;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.common.model.EpochStamp;
-import org.haarbiter.common.model.Goal;
-import org.haarbiter.common.model.Heartbeat;
-import org.haarbiter.common.model.HeartbeatResponse;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.PeerLeaseRequest;
 import org.haarbiter.common.model.PeerLeaseResponse;
-import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.goal.Goal;
+import org.haarbiter.common.model.goal.HeartbeatResponse;
+import org.haarbiter.common.model.report.Heartbeat;
+import org.haarbiter.common.model.report.ServerState;
 import org.jspecify.annotations.Nullable;
 
 /**

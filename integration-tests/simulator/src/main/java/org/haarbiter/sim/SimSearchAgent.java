@@ -14,14 +14,14 @@ import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.ObservedData;
 import org.haarbiter.agent.engine.ReplicationThreads;
 import org.haarbiter.agent.engine.elasticsearch.Checkpoints;
-import org.haarbiter.common.model.AckStatus;
-import org.haarbiter.common.model.CheckResults;
-import org.haarbiter.common.model.ClusterNode;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.common.model.ReplicationStatus;
-import org.haarbiter.common.model.ServerState;
-import org.haarbiter.common.model.ServerStatus;
 import org.haarbiter.common.model.position.ReplicationProtocol;
+import org.haarbiter.common.model.report.AckStatus;
+import org.haarbiter.common.model.report.CheckResults;
+import org.haarbiter.common.model.report.ClusterNode;
+import org.haarbiter.common.model.report.ReplicationStatus;
+import org.haarbiter.common.model.report.ServerState;
+import org.haarbiter.common.model.report.ServerStatus;
 import org.jspecify.annotations.Nullable;
 
 /** The agent of a {@link SimSearchCluster}. It imitates {@code ElasticsearchEngine}, and shares its {@link Checkpoints}. */

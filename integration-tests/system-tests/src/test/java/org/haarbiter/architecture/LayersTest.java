@@ -25,7 +25,7 @@ import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
 import com.tngtech.archunit.library.dependencies.SliceAssignment;
 import com.tngtech.archunit.library.dependencies.SliceIdentifier;
-import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.report.MemberReport;
 import org.haarbiter.master.core.state.ChangeHistory;
 import org.haarbiter.master.core.state.ClusterState;
 

@@ -17,7 +17,7 @@ import org.haarbiter.agent.process.DiskErrors;
 import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
-import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonThreads;
 import org.jspecify.annotations.Nullable;

@@ -21,8 +21,8 @@ import org.haarbiter.agent.process.ExitHandler;
 import org.haarbiter.common.http.HttpClientException;
 import org.haarbiter.common.http.JsonHttpClient;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.common.model.ResourceUsage;
 import org.haarbiter.common.model.position.ReplicationProtocol;
+import org.haarbiter.common.model.report.ResourceUsage;
 import org.jspecify.annotations.Nullable;
 
 /**

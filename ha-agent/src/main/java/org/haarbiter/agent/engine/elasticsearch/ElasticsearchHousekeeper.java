@@ -23,7 +23,7 @@ import org.haarbiter.common.http.JsonHttpClient;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
-import org.haarbiter.common.model.ResourceUsage;
+import org.haarbiter.common.model.report.ResourceUsage;
 import org.haarbiter.common.os.DaemonThreads;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;

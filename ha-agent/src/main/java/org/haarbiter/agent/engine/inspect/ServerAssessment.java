@@ -2,9 +2,9 @@ package org.haarbiter.agent.engine.inspect;
 
 import java.util.List;
 import java.util.Map;
-import org.haarbiter.common.model.ConfigSnapshot;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ServerChange;
+import org.haarbiter.common.model.report.ConfigSnapshot;
 import org.haarbiter.common.settings.Credentials;
 import org.jspecify.annotations.Nullable;
 

@@ -41,7 +41,7 @@ interface StatusQueries {
         return probe.serverId();
     }
 
-    /** See {@link org.haarbiter.common.model.AckStatus#cancelledUpTo}. */
+    /** See {@link org.haarbiter.common.model.report.AckStatus#cancelledUpTo}. */
     default String cancelledUpTo() {
         return "";
     }

@@ -1,6 +1,6 @@
 package org.haarbiter.agent.engine.probe;
 
-import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.report.ServerState;
 import org.jspecify.annotations.Nullable;
 
 /**

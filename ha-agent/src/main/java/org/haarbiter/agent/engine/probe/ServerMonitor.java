@@ -11,8 +11,8 @@ import org.haarbiter.agent.process.WatchedProcess;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
-import org.haarbiter.common.model.ServerState;
-import org.haarbiter.common.model.StateCause;
+import org.haarbiter.common.model.report.ServerState;
+import org.haarbiter.common.model.report.StateCause;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -8,9 +8,9 @@ import java.util.List;
 import java.util.TreeMap;
 import javax.crypto.SecretKeyFactory;
 import javax.crypto.spec.PBEKeySpec;
-import org.haarbiter.common.model.ConfigSnapshot;
 import org.haarbiter.common.model.Hmac;
 import org.haarbiter.common.model.ServerVersion;
+import org.haarbiter.common.model.report.ConfigSnapshot;
 
 /**
  * Computes digests of the client accounts. Accounts are not replicated, so the next primary may be missing one or have

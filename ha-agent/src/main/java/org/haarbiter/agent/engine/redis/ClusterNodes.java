@@ -5,7 +5,7 @@ import java.util.TreeSet;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
-import org.haarbiter.common.model.ShardStatus;
+import org.haarbiter.common.model.report.ShardStatus;
 import org.jspecify.annotations.Nullable;
 
 /** Parses the response to {@code CLUSTER NODES}, and {@code nodes.conf}, which has the same format. Stateless. */

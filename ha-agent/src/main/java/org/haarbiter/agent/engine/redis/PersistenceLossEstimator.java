@@ -5,7 +5,7 @@ import java.nio.file.Path;
 import java.util.Map;
 import java.util.function.Supplier;
 import org.haarbiter.agent.engine.disk.StateFile;
-import org.haarbiter.common.model.PriorPosition;
+import org.haarbiter.common.model.report.PriorPosition;
 import org.haarbiter.common.model.text.ErrorText;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;

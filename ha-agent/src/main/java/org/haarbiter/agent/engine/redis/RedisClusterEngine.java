@@ -20,7 +20,7 @@ import org.haarbiter.agent.engine.PromoteRequest;
 import org.haarbiter.agent.process.ConnectionReset;
 import org.haarbiter.agent.process.ExitHandler;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.common.model.TargetRole;
+import org.haarbiter.common.model.goal.TargetRole;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.os.DaemonThreads;
 import org.jspecify.annotations.Nullable;

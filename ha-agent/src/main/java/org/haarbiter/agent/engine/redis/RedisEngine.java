@@ -27,12 +27,12 @@ import org.haarbiter.agent.engine.ServerPreparer;
 import org.haarbiter.agent.engine.disk.RebuildMarker;
 import org.haarbiter.agent.process.ConnectionReset;
 import org.haarbiter.agent.process.ExitHandler;
-import org.haarbiter.common.model.ConnectivityFailure;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
-import org.haarbiter.common.model.ResourceUsage;
-import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.position.ReplicationProtocol;
+import org.haarbiter.common.model.report.ConnectivityFailure;
+import org.haarbiter.common.model.report.ResourceUsage;
+import org.haarbiter.common.model.report.ServerState;
 import org.jspecify.annotations.Nullable;
 
 /**

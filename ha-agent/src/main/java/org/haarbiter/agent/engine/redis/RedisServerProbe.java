@@ -18,7 +18,7 @@ import org.haarbiter.agent.process.ProcessTable;
 import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.agent.process.UnixSocket;
 import org.haarbiter.agent.process.WatchedProcess;
-import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.common.model.text.ErrorText;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;

@@ -7,7 +7,7 @@ import java.util.Map;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.common.model.ReplicaConnections;
+import org.haarbiter.common.model.report.ReplicaConnections;
 import org.jspecify.annotations.Nullable;
 
 /**

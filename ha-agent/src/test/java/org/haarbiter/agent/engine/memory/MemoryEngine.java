@@ -23,13 +23,13 @@ import org.haarbiter.agent.engine.probe.ProbeException;
 import org.haarbiter.agent.engine.probe.ServerMonitor;
 import org.haarbiter.agent.engine.probe.ServerProbe;
 import org.haarbiter.agent.process.WatchedProcess;
-import org.haarbiter.common.model.AckStatus;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.common.model.ReplicationStatus;
-import org.haarbiter.common.model.ServerState;
-import org.haarbiter.common.model.ServerStatus;
 import org.haarbiter.common.model.position.MysqlGtidSet;
 import org.haarbiter.common.model.position.ReplicationProtocol;
+import org.haarbiter.common.model.report.AckStatus;
+import org.haarbiter.common.model.report.ReplicationStatus;
+import org.haarbiter.common.model.report.ServerState;
+import org.haarbiter.common.model.report.ServerStatus;
 import org.jspecify.annotations.Nullable;
 
 /** The engine SPI over a {@link MemoryServer}. */

@@ -1,7 +1,7 @@
 package org.haarbiter.agent.engine.memory;
 
 import org.haarbiter.agent.process.WatchedProcess;
-import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.report.ServerState;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -4,9 +4,9 @@ import java.util.ArrayList;
 import java.util.List;
 import org.haarbiter.agent.engine.ExitListener;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.position.MysqlGtidSet;
 import org.haarbiter.common.model.position.ReplicationProtocol;
+import org.haarbiter.common.model.report.ServerState;
 import org.jspecify.annotations.Nullable;
 
 /** One server of a {@link MemoryFleet}. The public methods are for tests; an agent uses {@link MemoryEngine}. */

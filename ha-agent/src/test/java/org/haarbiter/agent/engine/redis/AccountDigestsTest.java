@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.ArrayList;
 import java.util.List;
-import org.haarbiter.common.model.ConfigSnapshot;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.report.ConfigSnapshot;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 

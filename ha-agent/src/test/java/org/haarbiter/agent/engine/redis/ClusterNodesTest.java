@@ -3,8 +3,8 @@ package org.haarbiter.agent.engine.redis;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
-import org.haarbiter.common.model.ShardStatus;
-import org.haarbiter.common.model.ShardStatus.OpenSlots;
+import org.haarbiter.common.model.report.ShardStatus;
+import org.haarbiter.common.model.report.ShardStatus.OpenSlots;
 import org.junit.jupiter.api.Test;
 
 class ClusterNodesTest {

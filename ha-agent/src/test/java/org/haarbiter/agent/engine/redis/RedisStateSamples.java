@@ -14,7 +14,7 @@ import org.haarbiter.agent.engine.disk.OriginalSettings;
 import org.haarbiter.agent.formats.StateSample;
 import org.haarbiter.agent.formats.StateSample.Growth;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.common.model.PriorPosition;
+import org.haarbiter.common.model.report.PriorPosition;
 import org.haarbiter.common.model.text.EnumLabels;
 import org.haarbiter.common.polling.Eventually;
 import org.haarbiter.common.transport.AddressCache;

@@ -9,9 +9,9 @@ import java.util.Objects;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
-import org.haarbiter.common.model.ReplicaConnections;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.common.model.position.ReplicationProtocol;
+import org.haarbiter.common.model.report.ReplicaConnections;
 import org.junit.jupiter.api.Test;
 
 /** The samples come from Redis 7.0.15. */

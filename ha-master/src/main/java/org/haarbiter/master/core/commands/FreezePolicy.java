@@ -2,7 +2,7 @@ package org.haarbiter.master.core.commands;
 
 import java.util.function.Supplier;
 import org.haarbiter.common.api.AdminCommand;
-import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.master.core.endpoints.CheckedEndpoint;
 import org.haarbiter.master.core.endpoints.EndpointGroup;
 import org.haarbiter.master.core.observed.GroupSnapshot;

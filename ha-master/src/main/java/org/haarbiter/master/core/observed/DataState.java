@@ -1,7 +1,7 @@
 package org.haarbiter.master.core.observed;
 
-import org.haarbiter.common.model.DataValidity;
-import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.report.DataValidity;
+import org.haarbiter.common.model.report.MemberReport;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -2,9 +2,9 @@ package org.haarbiter.master.core.observed;
 
 import java.util.ArrayList;
 import java.util.List;
-import org.haarbiter.common.model.ConnectivityFailure;
-import org.haarbiter.common.model.ServerState;
-import org.haarbiter.common.model.SwitchoverRequest;
+import org.haarbiter.common.model.report.ConnectivityFailure;
+import org.haarbiter.common.model.report.ServerState;
+import org.haarbiter.common.model.report.SwitchoverRequest;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.Phase;

@@ -2,10 +2,10 @@ package org.haarbiter.master.core.observed;
 
 import java.util.ArrayDeque;
 import java.util.LinkedHashMap;
-import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.common.model.MemberReport;
-import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.report.Heartbeat;
+import org.haarbiter.common.model.report.MemberReport;
+import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.jspecify.annotations.Nullable;

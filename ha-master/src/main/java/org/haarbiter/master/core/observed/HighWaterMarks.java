@@ -1,10 +1,10 @@
 package org.haarbiter.master.core.observed;
 
 import java.util.TreeMap;
-import org.haarbiter.common.model.MemberReport;
-import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.common.model.position.ReplicationProtocol;
+import org.haarbiter.common.model.report.MemberReport;
+import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.MembershipStatus;
 import org.jspecify.annotations.Nullable;

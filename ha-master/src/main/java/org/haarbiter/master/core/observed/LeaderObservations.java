@@ -2,7 +2,7 @@ package org.haarbiter.master.core.observed;
 
 import java.util.SortedMap;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.common.model.ServerKill;
+import org.haarbiter.common.model.report.ServerKill;
 import org.haarbiter.master.core.state.audit.Detection;
 
 /**

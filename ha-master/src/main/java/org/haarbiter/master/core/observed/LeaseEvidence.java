@@ -1,6 +1,6 @@
 package org.haarbiter.master.core.observed;
 
-import org.haarbiter.common.model.ClusterNode;
+import org.haarbiter.common.model.report.ClusterNode;
 import org.haarbiter.master.core.state.Group;
 import org.jspecify.annotations.Nullable;
 

@@ -2,8 +2,8 @@ package org.haarbiter.master.core.observed;
 
 import java.util.List;
 import java.util.TreeMap;
-import org.haarbiter.common.model.Goal;
-import org.haarbiter.common.model.Peer;
+import org.haarbiter.common.model.goal.Goal;
+import org.haarbiter.common.model.goal.Peer;
 import org.haarbiter.master.core.state.Group;
 import org.jspecify.annotations.Nullable;
 

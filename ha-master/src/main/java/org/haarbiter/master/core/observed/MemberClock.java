@@ -3,8 +3,8 @@ package org.haarbiter.master.core.observed;
 import java.util.Objects;
 import java.util.function.BiFunction;
 import java.util.function.Function;
-import org.haarbiter.common.model.MemberReport;
-import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.report.MemberReport;
+import org.haarbiter.common.model.report.ServerState;
 
 /**
  * A fact about a member whose age the rules need. {@link ReceivedReport#sinceNanos} gives the arrival time of the

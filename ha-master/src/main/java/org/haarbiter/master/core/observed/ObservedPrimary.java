@@ -1,8 +1,8 @@
 package org.haarbiter.master.core.observed;
 
 import java.util.Collection;
-import org.haarbiter.common.model.MemberReport;
-import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.report.MemberReport;
+import org.haarbiter.common.model.report.ServerState;
 
 /**
  * The primary of a group that is not adopted, as the agents' reports show it. Another tool may move it at any time. Immutable; times are

@@ -2,9 +2,9 @@ package org.haarbiter.master.core.observed;
 
 import java.util.ArrayList;
 import java.util.List;
-import org.haarbiter.common.model.MemberReport;
-import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.position.Position;
+import org.haarbiter.common.model.report.MemberReport;
+import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Phase;
 import org.jspecify.annotations.Nullable;

@@ -3,13 +3,13 @@ package org.haarbiter.master.core.observed;
 import java.util.Comparator;
 import java.util.List;
 import java.util.stream.Stream;
-import org.haarbiter.common.model.ClusterNode;
-import org.haarbiter.common.model.DataContents;
-import org.haarbiter.common.model.MemberReport;
-import org.haarbiter.common.model.ServerState;
-import org.haarbiter.common.model.ShardStatus;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.common.model.position.ReplicationProtocol;
+import org.haarbiter.common.model.report.ClusterNode;
+import org.haarbiter.common.model.report.DataContents;
+import org.haarbiter.common.model.report.MemberReport;
+import org.haarbiter.common.model.report.ServerState;
+import org.haarbiter.common.model.report.ShardStatus;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.jspecify.annotations.Nullable;
@@ -195,7 +195,7 @@ public record ReceivedReport(
         return waiting.isEmpty() ? received : received.union(report.protocol().parse(waiting));
     }
 
-    /** The parsed {@link org.haarbiter.common.model.AckStatus#cancelledUpTo}. */
+    /** The parsed {@link org.haarbiter.common.model.report.AckStatus#cancelledUpTo}. */
     public Position cancelledUpTo() {
         return report.protocol().parse(report.ackStatus().cancelledUpTo());
     }

@@ -1,8 +1,8 @@
 package org.haarbiter.master.core.observed;
 
 import org.haarbiter.common.model.Leases;
-import org.haarbiter.common.model.StampAuthenticator;
-import org.haarbiter.common.model.WatchdogStatus;
+import org.haarbiter.common.model.goal.StampAuthenticator;
+import org.haarbiter.common.model.report.WatchdogStatus;
 import org.jspecify.annotations.Nullable;
 
 /**

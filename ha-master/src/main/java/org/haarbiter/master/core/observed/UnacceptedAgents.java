@@ -4,9 +4,9 @@ import java.util.Collections;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.report.MemberReport;
 
 /**
  * The agents that report for an adopted group under a name that no admin has accepted. Only their addresses are kept,

@@ -3,7 +3,7 @@ package org.haarbiter.master.core.reports;
 import java.util.List;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import org.haarbiter.common.model.ResourceUsage;
+import org.haarbiter.common.model.report.ResourceUsage;
 import org.pcollections.TreePMap;
 
 /**

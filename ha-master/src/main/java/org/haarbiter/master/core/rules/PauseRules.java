@@ -1,7 +1,7 @@
 package org.haarbiter.master.core.rules;
 
 import java.util.Map;
-import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.master.core.observed.EligibilityCheck;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.rules.failover.FailoverInitiator;

@@ -1,6 +1,6 @@
 package org.haarbiter.master.core.rules;
 
-import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.HighWaterMarks;
 import org.haarbiter.master.core.observed.MemberClock;

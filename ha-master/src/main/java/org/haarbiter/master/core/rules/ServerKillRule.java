@@ -1,7 +1,7 @@
 package org.haarbiter.master.core.rules;
 
 import java.util.SortedMap;
-import org.haarbiter.common.model.ServerKill;
+import org.haarbiter.common.model.report.ServerKill;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.rules.verdict.Verdict;
 import org.haarbiter.master.core.rules.verdict.Verdict.Fire;

@@ -1,7 +1,7 @@
 package org.haarbiter.master.core.state;
 
-import org.haarbiter.common.model.PreparationTask;
 import org.haarbiter.common.model.ServerChange.Purpose;
+import org.haarbiter.common.model.goal.PreparationTask;
 
 /**
  * Marks a member that was added to an adopted group, until it is a replica for the first time. It gets the group's settings and a copy of

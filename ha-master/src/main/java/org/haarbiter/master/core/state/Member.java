@@ -1,7 +1,7 @@
 package org.haarbiter.master.core.state;
 
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.report.MemberReport;
 import org.jspecify.annotations.Nullable;
 
 /**

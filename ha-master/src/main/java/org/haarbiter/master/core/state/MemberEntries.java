@@ -232,8 +232,8 @@ public final class MemberEntries {
     /**
      * An agent has killed its server. Applies in any phase.
      *
-     * @param agent see {@link org.haarbiter.common.model.MemberReport#agentName}
-     * @param atMillis see {@link org.haarbiter.common.model.ServerKill#atMillis}
+     * @param agent see {@link org.haarbiter.common.model.report.MemberReport#agentName}
+     * @param atMillis see {@link org.haarbiter.common.model.report.ServerKill#atMillis}
      */
     @LogEntry.Kind("server-killed")
     public record ServerKilled(String group, String agent, long atMillis, String reason, long timestampMillis)

@@ -4,8 +4,8 @@ import java.util.Collections;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import org.haarbiter.common.model.Proof;
-import org.haarbiter.common.model.ShardStatus;
-import org.haarbiter.common.model.TargetRole;
+import org.haarbiter.common.model.goal.TargetRole;
+import org.haarbiter.common.model.report.ShardStatus;
 import org.jspecify.annotations.Nullable;
 
 /** The switch phase of a group. Each phase is committed to the log before agents are told to act on it. */
@@ -134,7 +134,7 @@ public sealed interface Phase {
      * A replica of a Redis Cluster shard asks its cluster to promote it. The group keeps its primary until a member reports the outcome.
      *
      * @param role the kind of {@linkplain TargetRole#isElection election}
-     * @param cluster see {@link org.haarbiter.common.model.ShardStatus#cluster}
+     * @param cluster see {@link org.haarbiter.common.model.report.ShardStatus#cluster}
      * @param startedAtMillis the leader's wall clock at the start
      */
     record Electing(String candidate, TargetRole role, String cluster, long startedAtMillis) implements Phase {

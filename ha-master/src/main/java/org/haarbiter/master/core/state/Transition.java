@@ -3,9 +3,9 @@ package org.haarbiter.master.core.state;
 import java.util.Collections;
 import java.util.SortedSet;
 import java.util.TreeSet;
-import org.haarbiter.common.model.PreparationTask;
-import org.haarbiter.common.model.PreparationTask.Action;
 import org.haarbiter.common.model.ServerChange.Purpose;
+import org.haarbiter.common.model.goal.PreparationTask;
+import org.haarbiter.common.model.goal.PreparationTask.Action;
 import org.haarbiter.master.core.state.audit.AuditEvent;
 import org.jspecify.annotations.Nullable;
 

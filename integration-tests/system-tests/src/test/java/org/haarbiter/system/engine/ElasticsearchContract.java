@@ -28,7 +28,7 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerChange;
-import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.testkit.ElasticsearchCluster;
 import org.haarbiter.testkit.ElasticsearchNode;
 import org.haarbiter.testkit.Polling;

@@ -9,7 +9,7 @@ import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
-import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.system.RootPrivileges;
 import org.haarbiter.testkit.DatabaseServer;
 import org.haarbiter.testkit.Polling;

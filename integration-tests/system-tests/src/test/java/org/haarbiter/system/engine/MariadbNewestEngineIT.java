@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.common.model.ProblemCode;
-import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.ServerBinaries;
 import org.haarbiter.testkit.SqlServer;

@@ -28,7 +28,7 @@ import org.haarbiter.agent.engine.redis.RedisSettings;
 import org.haarbiter.agent.engine.redis.SentinelAccess;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.ServerChange;
-import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.common.settings.Credentials;
 import org.haarbiter.common.tls.TlsDirectory;
 import org.haarbiter.testkit.Host;

@@ -27,7 +27,7 @@ import org.haarbiter.agent.engine.mysql.client.ReplicationTls;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.ServerChange;
 import org.haarbiter.common.model.ServerChange.Purpose;
-import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.common.tls.Pem;
 import org.haarbiter.common.tls.TestCa;
 import org.haarbiter.common.tls.TlsDirectory;

@@ -9,9 +9,9 @@ import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.client.SocketAccount;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
 import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
-import org.haarbiter.common.model.ConfigSnapshot;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.report.ConfigSnapshot;
 
 /**
  * Checks the accounts of a MySQL or MariaDB server. Accounts are replicated, but a replica misses any that were created

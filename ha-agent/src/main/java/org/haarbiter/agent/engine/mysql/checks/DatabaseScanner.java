@@ -6,7 +6,7 @@ import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.regex.Pattern;
-import org.haarbiter.common.model.DataContents;
+import org.haarbiter.common.model.report.DataContents;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 

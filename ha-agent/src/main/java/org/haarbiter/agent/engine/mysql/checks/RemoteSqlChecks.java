@@ -16,8 +16,8 @@ import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
-import org.haarbiter.common.model.ConfigSnapshot;
 import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.report.ConfigSnapshot;
 
 /**
  * Runs the agent's checks once, over a session from another host. {@link ConfigChecker} and the engines run the same checks periodically.

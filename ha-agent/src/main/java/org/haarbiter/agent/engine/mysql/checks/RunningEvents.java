@@ -18,7 +18,7 @@ import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.client.SqlAccounts;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.common.model.text.ErrorText;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;

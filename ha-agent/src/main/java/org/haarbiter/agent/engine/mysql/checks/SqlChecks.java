@@ -13,7 +13,7 @@ import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.client.ReplicationTls;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
-import org.haarbiter.common.model.ConfigSnapshot;
+import org.haarbiter.common.model.report.ConfigSnapshot;
 import org.jspecify.annotations.Nullable;
 
 /**

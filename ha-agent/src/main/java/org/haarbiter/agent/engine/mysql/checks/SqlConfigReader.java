@@ -6,9 +6,9 @@ import java.util.List;
 import java.util.TreeMap;
 import org.haarbiter.agent.engine.mysql.client.MariadbOfflineMode;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
-import org.haarbiter.common.model.ConfigSnapshot;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.report.ConfigSnapshot;
 import org.jspecify.annotations.Nullable;
 
 /** Reads the settings that clients of a MySQL or MariaDB server rely on, and that aren't replicated. Stateless. */

@@ -6,7 +6,7 @@ import org.haarbiter.common.model.position.Position;
  * The result of the query that every probe runs. The query is cheap and takes no lock that a stuck server may hold.
  *
  * @param applied the transactions executed on this server
- * @param waitingCommits see {@link org.haarbiter.common.model.AckStatus#waitingCommits}
+ * @param waitingCommits see {@link org.haarbiter.common.model.report.AckStatus#waitingCommits}
  * @param purged the applied transactions that are no longer in the binary logs
  * @param threadHandling the server's {@code thread_handling}
  */

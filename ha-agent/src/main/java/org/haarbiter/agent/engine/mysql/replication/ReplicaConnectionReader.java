@@ -9,8 +9,8 @@ import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.client.ReconnectingMysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
 import org.haarbiter.agent.process.ServerProcess;
-import org.haarbiter.common.model.ReplicaConnections;
-import org.haarbiter.common.model.ReplicaConnections.Connection;
+import org.haarbiter.common.model.report.ReplicaConnections;
+import org.haarbiter.common.model.report.ReplicaConnections.Connection;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -3,10 +3,10 @@ package org.haarbiter.agent.engine.mysql.replication;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
-import org.haarbiter.common.model.CheckResults;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.report.CheckResults;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -6,7 +6,7 @@ import java.util.List;
 import org.haarbiter.agent.engine.disk.RebuildMarker;
 import org.haarbiter.agent.formats.StateSample;
 import org.haarbiter.agent.formats.StateSample.Growth;
-import org.haarbiter.common.model.DataValidity;
+import org.haarbiter.common.model.report.DataValidity;
 import org.haarbiter.common.model.text.EnumLabels;
 
 /** The files of a rebuild. */

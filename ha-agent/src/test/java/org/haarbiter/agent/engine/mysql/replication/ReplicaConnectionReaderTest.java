@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.Arrays;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
-import org.haarbiter.common.model.ReplicaConnections.Connection;
+import org.haarbiter.common.model.report.ReplicaConnections.Connection;
 import org.junit.jupiter.api.Test;
 
 class ReplicaConnectionReaderTest {

@@ -1,9 +1,9 @@
 package org.haarbiter.master.core.rules.acks;
 
 import java.util.List;
-import org.haarbiter.common.model.ConnectivityFailure;
-import org.haarbiter.common.model.MemberReport;
-import org.haarbiter.common.model.SwitchoverRequest;
+import org.haarbiter.common.model.report.ConnectivityFailure;
+import org.haarbiter.common.model.report.MemberReport;
+import org.haarbiter.common.model.report.SwitchoverRequest;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;

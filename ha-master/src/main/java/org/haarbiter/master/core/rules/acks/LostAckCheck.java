@@ -1,9 +1,9 @@
 package org.haarbiter.master.core.rules.acks;
 
 import java.util.Map;
-import org.haarbiter.common.model.MemberReport;
-import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.position.Position;
+import org.haarbiter.common.model.report.MemberReport;
+import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.observed.RuleSettings;
@@ -22,7 +22,7 @@ public final class LostAckCheck {
     private LostAckCheck() {}
 
     /**
-     * See {@link org.haarbiter.common.model.RoleGoal.Primary#replicated}.
+     * See {@link org.haarbiter.common.model.goal.RoleGoal.Primary#replicated}.
      * Model rule: {@code RELEASE_NEEDS_HOLDERS}.
      */
     public static String replicatedPosition(

@@ -2,8 +2,8 @@ package org.haarbiter.master.core.rules.acks;
 
 import java.util.Locale;
 import org.haarbiter.common.model.DurationFormat;
-import org.haarbiter.common.model.MemberReport;
-import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.report.MemberReport;
+import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.master.core.observed.CommitBarrier;
 import org.haarbiter.master.core.observed.EligibilityCheck;
 import org.haarbiter.master.core.observed.GroupSnapshot;

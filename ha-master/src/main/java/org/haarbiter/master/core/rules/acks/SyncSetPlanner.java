@@ -5,7 +5,7 @@ import java.util.List;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.function.Predicate;
-import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.master.core.observed.EligibilityCheck;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.Nanos;
@@ -206,7 +206,8 @@ public final class SyncSetPlanner {
      * The role of a member that joins a steady group. It acknowledges at once if it is up to date, or if no other replica could. Its history
      * must be complete too: every failover would need its seal, which does not count until then.
      */
-    public static AckRole atJoin(GroupSnapshot snapshot, Member member, ReceivedReport lastReport, ReceivedReport primary) {
+    public static AckRole atJoin(
+            GroupSnapshot snapshot, Member member, ReceivedReport lastReport, ReceivedReport primary) {
         Group group = snapshot.adopted();
         if (!appliesTo(group)) {
             return AckRole.SYNC;

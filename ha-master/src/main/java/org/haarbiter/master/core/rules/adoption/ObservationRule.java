@@ -1,7 +1,7 @@
 package org.haarbiter.master.core.rules.adoption;
 
 import org.haarbiter.common.model.DurationFormat;
-import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ObservedPrimary;

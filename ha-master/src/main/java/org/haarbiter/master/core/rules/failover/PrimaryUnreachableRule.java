@@ -3,7 +3,7 @@ package org.haarbiter.master.core.rules.failover;
 import java.util.ArrayList;
 import java.util.List;
 import org.haarbiter.common.model.DurationFormat;
-import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.report.MemberReport;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.MemberClock;
 import org.haarbiter.master.core.observed.Nanos;

@@ -1,6 +1,6 @@
 package org.haarbiter.master.core.rules.failover;
 
-import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.MemberClock;
 import org.haarbiter.master.core.observed.Nanos;

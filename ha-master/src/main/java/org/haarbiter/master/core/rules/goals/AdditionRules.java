@@ -1,10 +1,10 @@
 package org.haarbiter.master.core.rules.goals;
 
 import java.util.stream.Collectors;
-import org.haarbiter.common.model.DataContents;
-import org.haarbiter.common.model.MemberReport;
-import org.haarbiter.common.model.PreparationStatus;
-import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.report.DataContents;
+import org.haarbiter.common.model.report.MemberReport;
+import org.haarbiter.common.model.report.PreparationStatus;
+import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.verdict.Verdict;

@@ -1,16 +1,16 @@
 package org.haarbiter.master.core.rules.goals;
 
 import java.util.Map;
-import org.haarbiter.common.model.DataValidity;
-import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.common.model.MemberReport;
-import org.haarbiter.common.model.PreparationStatus;
-import org.haarbiter.common.model.PreparationTask;
-import org.haarbiter.common.model.RoleGoal;
 import org.haarbiter.common.model.ServerChange.Method;
 import org.haarbiter.common.model.ServerChange.Purpose;
-import org.haarbiter.common.model.TargetRole;
+import org.haarbiter.common.model.goal.Goal;
+import org.haarbiter.common.model.goal.PreparationTask;
+import org.haarbiter.common.model.goal.RoleGoal;
+import org.haarbiter.common.model.goal.TargetRole;
+import org.haarbiter.common.model.report.DataValidity;
+import org.haarbiter.common.model.report.MemberReport;
+import org.haarbiter.common.model.report.PreparationStatus;
 import org.haarbiter.master.core.observed.EpochReports;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;

@@ -1,10 +1,10 @@
 package org.haarbiter.master.core.rules.membership;
 
 import java.util.List;
-import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.Problem;
-import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.position.Position;
+import org.haarbiter.common.model.report.MemberReport;
+import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.MemberClock;
 import org.haarbiter.master.core.observed.ReceivedReport;

@@ -3,7 +3,7 @@ package org.haarbiter.master.core.rules.membership;
 import java.util.List;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
-import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.MemberClock;
 import org.haarbiter.master.core.observed.Nanos;

@@ -2,8 +2,8 @@ package org.haarbiter.master.core.rules.selection;
 
 import java.util.ArrayList;
 import java.util.List;
-import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.position.Position;
+import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.HighWaterMarks;
 import org.haarbiter.master.core.observed.MemberClock;

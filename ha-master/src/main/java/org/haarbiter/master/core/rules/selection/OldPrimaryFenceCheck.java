@@ -1,6 +1,6 @@
 package org.haarbiter.master.core.rules.selection;
 
-import org.haarbiter.common.model.WatchdogStatus;
+import org.haarbiter.common.model.report.WatchdogStatus;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;

@@ -2,11 +2,11 @@ package org.haarbiter.master.core.rules.selection;
 
 import java.util.ArrayList;
 import java.util.List;
-import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.Proof;
-import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.position.Position;
+import org.haarbiter.common.model.report.MemberReport;
+import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;

@@ -5,7 +5,7 @@ import java.util.function.BiPredicate;
 import java.util.stream.Collectors;
 import org.haarbiter.common.model.Proof;
 import org.haarbiter.common.model.Proof.Basis;
-import org.haarbiter.common.model.SwitchoverRequest;
+import org.haarbiter.common.model.report.SwitchoverRequest;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;

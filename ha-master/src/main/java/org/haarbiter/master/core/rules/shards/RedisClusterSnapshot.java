@@ -3,7 +3,7 @@ package org.haarbiter.master.core.rules.shards;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Predicate;
-import org.haarbiter.common.model.ShardStatus;
+import org.haarbiter.common.model.report.ShardStatus;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.state.Group;

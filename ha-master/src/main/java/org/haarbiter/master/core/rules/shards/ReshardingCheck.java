@@ -4,8 +4,8 @@ import static org.haarbiter.master.core.rules.shards.RedisClusterSnapshot.status
 
 import java.util.List;
 import java.util.Objects;
-import org.haarbiter.common.model.ServerState;
-import org.haarbiter.common.model.ShardStatus;
+import org.haarbiter.common.model.report.ServerState;
+import org.haarbiter.common.model.report.ShardStatus;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;

@@ -1,11 +1,11 @@
 package org.haarbiter.master.core.rules.shards;
 
 import java.util.Map;
-import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.common.model.PeerList;
-import org.haarbiter.common.model.RoleGoal;
-import org.haarbiter.common.model.TargetRole;
+import org.haarbiter.common.model.goal.Goal;
+import org.haarbiter.common.model.goal.PeerList;
+import org.haarbiter.common.model.goal.RoleGoal;
+import org.haarbiter.common.model.goal.TargetRole;
 import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.observed.RuleSettings;

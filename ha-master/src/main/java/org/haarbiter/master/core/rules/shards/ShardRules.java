@@ -1,16 +1,16 @@
 package org.haarbiter.master.core.rules.shards;
 
-import static org.haarbiter.common.model.ShardStatus.ELECTION_TIMEOUT_MILLIS;
+import static org.haarbiter.common.model.report.ShardStatus.ELECTION_TIMEOUT_MILLIS;
 import static org.haarbiter.master.core.rules.shards.RedisClusterSnapshot.claimedEpoch;
 
 import java.util.List;
 import java.util.TreeSet;
 import org.haarbiter.common.model.DataLoss;
-import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.Proof;
-import org.haarbiter.common.model.ServerState;
-import org.haarbiter.common.model.TargetRole;
+import org.haarbiter.common.model.goal.TargetRole;
 import org.haarbiter.common.model.position.Position;
+import org.haarbiter.common.model.report.MemberReport;
+import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;

@@ -1,8 +1,8 @@
 package org.haarbiter.master.core.rules.switchover;
 
-import org.haarbiter.common.model.MemberReport;
-import org.haarbiter.common.model.ServerState;
-import org.haarbiter.common.model.SwitchoverRequest;
+import org.haarbiter.common.model.report.MemberReport;
+import org.haarbiter.common.model.report.ServerState;
+import org.haarbiter.common.model.report.SwitchoverRequest;
 import org.haarbiter.master.core.observed.ApplyBacklog;
 import org.haarbiter.master.core.observed.EligibilityCheck;
 import org.haarbiter.master.core.observed.GroupSnapshot;

@@ -3,7 +3,7 @@ package org.haarbiter.master.core.rules.switchover;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.master.core.observed.EligibilityCheck;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;

@@ -2,9 +2,9 @@ package org.haarbiter.master.core.rules.switchover;
 
 import java.util.List;
 import java.util.function.Predicate;
-import org.haarbiter.common.model.MemberReport;
-import org.haarbiter.common.model.ServerState;
-import org.haarbiter.common.model.SwitchoverRequest;
+import org.haarbiter.common.model.report.MemberReport;
+import org.haarbiter.common.model.report.ServerState;
+import org.haarbiter.common.model.report.SwitchoverRequest;
 import org.haarbiter.master.core.observed.EligibilityCheck;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;

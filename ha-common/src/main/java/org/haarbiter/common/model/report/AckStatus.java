@@ -1,0 +1,44 @@
+package org.haarbiter.common.model.report;
+
+/**
+ * The acks that a server's commits wait for.
+ *
+ * @param syncReplicas the number of replicas that currently acknowledge commits; -1 if the engine has no sync replicas
+ * @param requiredAcks the number of acks that a commit waits for without a timeout; 0 if it does not wait, -1 if
+ *     the server responds, but has not shown its settings to this agent yet
+ * @param waitingMillis how long commits have waited for acks without any completing, in ms; 0 if none is waiting, -1 if
+ *     unknown
+ * @param waitingCommits the server's own commits that have begun but are not in its position yet, as a GTID set. Replicas
+ *     may already have received and acknowledged them. Empty for MariaDB, whose position includes such commits, and for
+ *     engines whose commits do not wait
+ * @param cancelledUpTo a position that contains every commit that the server has completed without the required acks,
+ *     as MariaDB does when a client cancels one; empty if there is none. It is reported until the server is a replica
+ * @param replicas the connections that may acknowledge
+ */
+public record AckStatus(
+        int syncReplicas,
+        int requiredAcks,
+        long waitingMillis,
+        String waitingCommits,
+        String cancelledUpTo,
+        ReplicaConnections replicas) {
+    /** Nothing is known. */
+    public static final AckStatus UNKNOWN = new AckStatus(-1, 0, -1);
+
+    /** Creates a value whose connections are unknown. */
+    public AckStatus(int syncReplicas, int requiredAcks, long waitingMillis) {
+        this(syncReplicas, requiredAcks, waitingMillis, "", "", ReplicaConnections.UNKNOWN);
+    }
+
+    /** True if commits are known to wait for fewer acks than this. */
+    public boolean requiresFewerThan(int acks) {
+        return requiredAcks >= 0 && requiredAcks < acks;
+    }
+
+    /** A copy with these waiting commits. */
+    public AckStatus withWaiting(long millis, String commits) {
+        return millis == waitingMillis && commits.equals(waitingCommits)
+                ? this
+                : new AckStatus(syncReplicas, requiredAcks, millis, commits, cancelledUpTo, replicas);
+    }
+}

@@ -1,0 +1,15 @@
+package org.haarbiter.common.model.report;
+
+/** Why a server in its {@link ServerState} gives its agent no answer, as far as the masters' decisions depend on that. */
+public enum StateCause {
+    /** None of the others. */
+    OTHER,
+    /** A signal, a debugger or the cgroup freezer has stopped the process. No client can cause that. */
+    FROZEN,
+    /** Its disk has failed or does not respond. */
+    DISK,
+    /** The known process is dead, and its successor rejects the agent, which can neither identify nor fence it. */
+    LOGIN_REJECTED,
+    /** The process exited during a fence, which kills a server that responds too late. That is no evidence of a crash. */
+    FENCE
+}
