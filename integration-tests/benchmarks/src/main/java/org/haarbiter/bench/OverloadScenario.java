@@ -24,15 +24,15 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.testkit.Checkout;
 import org.haarbiter.testkit.ChildProcess;
-import org.haarbiter.testkit.DataClient;
-import org.haarbiter.testkit.DatabaseServer;
 import org.haarbiter.testkit.Host;
-import org.haarbiter.testkit.ReplicatedGroup;
-import org.haarbiter.testkit.SentinelProcess;
-import org.haarbiter.testkit.WriteWorkload;
 import org.haarbiter.testkit.cluster.ArbiterApi;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
+import org.haarbiter.testkit.server.DatabaseServer;
+import org.haarbiter.testkit.server.ReplicatedGroup;
+import org.haarbiter.testkit.server.SentinelProcess;
+import org.haarbiter.testkit.workload.DataClient;
+import org.haarbiter.testkit.workload.WriteWorkload;
 
 /**
  * Runs groups on one overloaded machine, together with their masters, clients and background load. For comparison,

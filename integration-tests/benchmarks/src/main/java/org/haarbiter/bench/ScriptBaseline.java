@@ -21,11 +21,11 @@ import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.PromoteRequest;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.common.model.report.ServerState;
-import org.haarbiter.testkit.DatabaseServer;
-import org.haarbiter.testkit.WriteWorkload;
 import org.haarbiter.testkit.cluster.FailoverRun;
 import org.haarbiter.testkit.cluster.HaSystem;
 import org.haarbiter.testkit.cluster.TestCluster;
+import org.haarbiter.testkit.server.DatabaseServer;
+import org.haarbiter.testkit.workload.WriteWorkload;
 import org.jspecify.annotations.Nullable;
 
 /**

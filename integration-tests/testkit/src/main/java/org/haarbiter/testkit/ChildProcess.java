@@ -95,7 +95,7 @@ public final class ChildProcess implements AutoCloseable {
      * Creates a process for a launcher: a program that starts the server as its only Java child, and exits when the
      * server does. Once the server exists, signals and the pid refer to it.
      */
-    static ChildProcess launcher(String name, Host host, List<String> command, Path log) {
+    public static ChildProcess launcher(String name, Host host, List<String> command, Path log) {
         return new ChildProcess(name, host, command, log, null, true);
     }
 
@@ -293,7 +293,7 @@ public final class ChildProcess implements AutoCloseable {
         return tail(log);
     }
 
-    static String tail(Path file) {
+    public static String tail(Path file) {
         try {
             String text = new String(Files.readAllBytes(file), StandardCharsets.UTF_8);
             return text.substring(Math.max(0, text.length() - 2_000));

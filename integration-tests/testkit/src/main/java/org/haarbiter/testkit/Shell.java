@@ -9,14 +9,14 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 
 /** Runs short-lived commands to completion. */
-final class Shell {
+public final class Shell {
 
     private static final int TIMEOUT_SECONDS = 120;
 
     private Shell() {}
 
     /** Runs the command. If it fails, the exception contains its output. */
-    static String run(List<String> command, String input) throws IOException {
+    public static String run(List<String> command, String input) throws IOException {
         Path outputFile = Files.createTempFile("ha-testkit-", ".out");
         try {
             Process process = new ProcessBuilder(command)

@@ -1,6 +1,6 @@
 /**
- * The testkit: real servers as child processes, a client that writes continuously and records acknowledged writes, and
- * network namespaces that simulate hosts. The demo, the benchmarks and the system tests are built on it.
+ * The testkit, on which the demo, the benchmarks and the system tests are built. This package has the child processes,
+ * disks and network namespaces that simulate hosts.
  */
 @NullMarked
 package org.haarbiter.testkit;

@@ -8,8 +8,8 @@ import java.util.Set;
 import java.util.TreeSet;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.testkit.Checkout;
-import org.haarbiter.testkit.PostgresServer;
 import org.haarbiter.testkit.cluster.WorkDirectories;
+import org.haarbiter.testkit.server.PostgresServer;
 
 /** A legacy member database on PostgreSQL, prepared and configured with the shipped samples. Not thread-safe. */
 public final class LegacyFixture implements AutoCloseable {

@@ -15,12 +15,12 @@ import org.haarbiter.member.core.Account;
 import org.haarbiter.member.core.ShardMap;
 import org.haarbiter.member.load.LedgerEntry;
 import org.haarbiter.member.settings.MemberSettings;
-import org.haarbiter.testkit.DnsQuery;
 import org.haarbiter.testkit.Polling;
-import org.haarbiter.testkit.SqlServer;
-import org.haarbiter.testkit.WriteWorkload;
 import org.haarbiter.testkit.cluster.CommandOutput;
 import org.haarbiter.testkit.cluster.TestCluster;
+import org.haarbiter.testkit.dns.DnsQuery;
+import org.haarbiter.testkit.server.SqlServer;
+import org.haarbiter.testkit.workload.WriteWorkload;
 
 /**
  * Partitions the south of a two-centre {@link MemberFleet} while clients use the north, and then heals the partition.

@@ -9,10 +9,10 @@ import org.haarbiter.member.settings.MemberSettings;
 import org.haarbiter.member.stream.Backfill;
 import org.haarbiter.member.stream.StreamConsumer;
 import org.haarbiter.member.stream.Topic;
-import org.haarbiter.testkit.ElasticsearchCluster;
-import org.haarbiter.testkit.ElasticsearchNode;
-import org.haarbiter.testkit.MessageStream;
-import org.haarbiter.testkit.StreamConsumerFactory;
+import org.haarbiter.testkit.server.ElasticsearchCluster;
+import org.haarbiter.testkit.server.ElasticsearchNode;
+import org.haarbiter.testkit.server.MessageStream;
+import org.haarbiter.testkit.server.StreamConsumerFactory;
 
 /** Feeds a test cluster with the consumer of {@code member consume}. */
 public final class MemberStreamConsumers implements StreamConsumerFactory {

@@ -30,9 +30,9 @@ import org.haarbiter.testkit.Checkout;
 import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.Host;
 import org.haarbiter.testkit.Polling;
-import org.haarbiter.testkit.SqlServer;
 import org.haarbiter.testkit.cluster.CommandOutput;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
+import org.haarbiter.testkit.server.SqlServer;
 
 /**
  * Migrates members from PostgreSQL to a managed MySQL group under load, through the shipped commands. During the copy, it

@@ -14,12 +14,12 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.Host;
 import org.haarbiter.testkit.Polling;
-import org.haarbiter.testkit.RedisServer;
-import org.haarbiter.testkit.ReplicatedGroup;
-import org.haarbiter.testkit.SentinelProcess;
-import org.haarbiter.testkit.ServerSpec;
-import org.haarbiter.testkit.SqlServer;
 import org.haarbiter.testkit.cluster.WorkDirectories;
+import org.haarbiter.testkit.server.RedisServer;
+import org.haarbiter.testkit.server.ReplicatedGroup;
+import org.haarbiter.testkit.server.SentinelProcess;
+import org.haarbiter.testkit.server.ServerSpec;
+import org.haarbiter.testkit.server.SqlServer;
 
 /** MySQL, Redis and a Sentinel for the member service, without an arbiter. Not thread-safe. */
 public final class UnmanagedMemberStack implements AutoCloseable {

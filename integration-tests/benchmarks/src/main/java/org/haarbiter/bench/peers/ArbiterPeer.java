@@ -7,10 +7,10 @@ import java.util.ArrayList;
 import java.util.List;
 import org.haarbiter.testkit.Checkout;
 import org.haarbiter.testkit.ChildProcess;
-import org.haarbiter.testkit.DatabaseServer;
 import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec.Engine;
+import org.haarbiter.testkit.server.DatabaseServer;
 
 /** HA Arbiter with three masters, its default settings, and a watchdog for each agent as in the packages. */
 record ArbiterPeer(Engine engine) implements PeerSystem {

@@ -9,14 +9,14 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.testkit.DatabaseServer;
-import org.haarbiter.testkit.HistoryChecker;
 import org.haarbiter.testkit.Host;
 import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.VirtualNetwork;
-import org.haarbiter.testkit.WriteHistory;
-import org.haarbiter.testkit.WriteHistory.Acknowledgement;
 import org.haarbiter.testkit.cluster.TestCluster;
+import org.haarbiter.testkit.server.DatabaseServer;
+import org.haarbiter.testkit.workload.HistoryChecker;
+import org.haarbiter.testkit.workload.WriteHistory;
+import org.haarbiter.testkit.workload.WriteHistory.Acknowledgement;
 
 /** Injects one fault into a group's first server under load. Only the clients observe the result, so the run is the same for every system. */
 final class ComparisonRun {

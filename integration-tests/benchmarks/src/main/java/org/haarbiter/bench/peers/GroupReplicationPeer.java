@@ -11,12 +11,12 @@ import java.util.Optional;
 import java.util.UUID;
 import java.util.stream.Collectors;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.testkit.Jdbc;
 import org.haarbiter.testkit.Polling;
-import org.haarbiter.testkit.SqlServer;
-import org.haarbiter.testkit.TestAccount;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec.Engine;
+import org.haarbiter.testkit.server.Jdbc;
+import org.haarbiter.testkit.server.SqlServer;
+import org.haarbiter.testkit.server.TestAccount;
 import org.jspecify.annotations.Nullable;
 
 /** MySQL Group Replication in single-primary mode. */

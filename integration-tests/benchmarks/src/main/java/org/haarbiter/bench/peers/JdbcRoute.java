@@ -7,7 +7,7 @@ import java.sql.Statement;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.testkit.TestAccount;
+import org.haarbiter.testkit.server.TestAccount;
 
 /** A route with one Connector/J connection for each writer. The driver has its default of no timeouts. */
 abstract class JdbcRoute implements ClientRoute {

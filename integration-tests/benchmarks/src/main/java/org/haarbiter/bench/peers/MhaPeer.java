@@ -8,10 +8,10 @@ import java.util.List;
 import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.ServerBinaries;
-import org.haarbiter.testkit.SqlServer;
-import org.haarbiter.testkit.TestAccount;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec.Engine;
+import org.haarbiter.testkit.server.SqlServer;
+import org.haarbiter.testkit.server.TestAccount;
 
 /** The manager of Master High Availability. With GTIDs it needs no SSH. Its script redirects the clients, and fences nothing. */
 record MhaPeer(boolean tuned) implements PeerSystem {

@@ -10,9 +10,9 @@ import java.util.Map;
 import java.util.TreeMap;
 import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.Polling;
-import org.haarbiter.testkit.TestAccount;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec.Engine;
+import org.haarbiter.testkit.server.TestAccount;
 
 /** One orchestrator node with an SQLite backend and automatic recovery. Its hook redirects the clients, and fences nothing. */
 record OrchestratorPeer(boolean tuned) implements PeerSystem {

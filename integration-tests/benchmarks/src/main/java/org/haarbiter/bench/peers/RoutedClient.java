@@ -9,8 +9,8 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.testkit.Host;
-import org.haarbiter.testkit.WriteHistory;
-import org.haarbiter.testkit.WriteHistory.Acknowledgement;
+import org.haarbiter.testkit.workload.WriteHistory;
+import org.haarbiter.testkit.workload.WriteHistory.Acknowledgement;
 
 /** An application that writes at a fixed rate, only where its {@link ClientRoute} leads. A failed write is not repeated. Thread-safe. */
 final class RoutedClient implements AutoCloseable {

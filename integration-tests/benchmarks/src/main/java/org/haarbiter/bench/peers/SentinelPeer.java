@@ -4,10 +4,10 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.testkit.SentinelProcess;
-import org.haarbiter.testkit.TestAccount;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec.Engine;
+import org.haarbiter.testkit.server.SentinelProcess;
+import org.haarbiter.testkit.server.TestAccount;
 
 /**
  * Three Redis Sentinels with a quorum of two.

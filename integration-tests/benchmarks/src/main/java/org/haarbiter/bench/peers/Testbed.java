@@ -12,14 +12,14 @@ import java.util.List;
 import java.util.Objects;
 import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.Host;
-import org.haarbiter.testkit.MysqlServer;
 import org.haarbiter.testkit.ServerBinaries;
-import org.haarbiter.testkit.ServerSpec;
-import org.haarbiter.testkit.SqlServer;
 import org.haarbiter.testkit.cluster.CommandOutput;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
 import org.haarbiter.testkit.cluster.TestClusterSpec.Engine;
+import org.haarbiter.testkit.server.MysqlServer;
+import org.haarbiter.testkit.server.ServerSpec;
+import org.haarbiter.testkit.server.SqlServer;
 import org.jspecify.annotations.Nullable;
 
 /** The servers of one run, which are the same for every peer of an engine, and the processes that a peer adds. Not thread-safe. */

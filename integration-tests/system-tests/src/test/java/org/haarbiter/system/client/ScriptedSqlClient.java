@@ -6,7 +6,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.testkit.ServerBinaries;
-import org.haarbiter.testkit.TestAccount;
+import org.haarbiter.testkit.server.TestAccount;
 
 /** Runs an application of {@code src/test/clients} that keeps one connection until it is lost. Not thread-safe. */
 public final class ScriptedSqlClient implements AutoCloseable {

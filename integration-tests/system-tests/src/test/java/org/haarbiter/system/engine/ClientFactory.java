@@ -1,7 +1,7 @@
 package org.haarbiter.system.engine;
 
 import java.util.Set;
-import org.haarbiter.testkit.DatabaseServer;
+import org.haarbiter.testkit.server.DatabaseServer;
 
 /** Creates application connections to an engine's servers. */
 interface ClientFactory<S extends DatabaseServer> {

@@ -9,8 +9,8 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
-import org.haarbiter.testkit.DatabaseServer;
 import org.haarbiter.testkit.Polling;
+import org.haarbiter.testkit.server.DatabaseServer;
 
 /** Clients of one server, each with its own connection, that insert rows until they are rejected or stopped. */
 final class ConcurrentWriters<S extends DatabaseServer> implements AutoCloseable {

@@ -29,11 +29,11 @@ import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerChange;
 import org.haarbiter.common.model.report.ServerState;
-import org.haarbiter.testkit.ElasticsearchCluster;
-import org.haarbiter.testkit.ElasticsearchNode;
 import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.ServerBinaries;
-import org.haarbiter.testkit.ServerSpec;
+import org.haarbiter.testkit.server.ElasticsearchCluster;
+import org.haarbiter.testkit.server.ElasticsearchNode;
+import org.haarbiter.testkit.server.ServerSpec;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 

@@ -11,8 +11,8 @@ import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.system.RootPrivileges;
-import org.haarbiter.testkit.DatabaseServer;
 import org.haarbiter.testkit.Polling;
+import org.haarbiter.testkit.server.DatabaseServer;
 
 /** A server and its engine. */
 final class EngineNode<S extends DatabaseServer> implements AutoCloseable {

@@ -1,8 +1,8 @@
 package org.haarbiter.system.engine;
 
-import org.haarbiter.testkit.MariadbServer;
-import org.haarbiter.testkit.ServerSpec;
-import org.haarbiter.testkit.SqlServer;
+import org.haarbiter.testkit.server.MariadbServer;
+import org.haarbiter.testkit.server.ServerSpec;
+import org.haarbiter.testkit.server.SqlServer;
 import org.junit.jupiter.api.Tag;
 
 @Tag("engines")

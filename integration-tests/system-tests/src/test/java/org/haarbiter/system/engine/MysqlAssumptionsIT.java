@@ -1,8 +1,8 @@
 package org.haarbiter.system.engine;
 
-import org.haarbiter.testkit.MysqlServer;
-import org.haarbiter.testkit.ServerSpec;
-import org.haarbiter.testkit.SqlServer;
+import org.haarbiter.testkit.server.MysqlServer;
+import org.haarbiter.testkit.server.ServerSpec;
+import org.haarbiter.testkit.server.SqlServer;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 

@@ -25,13 +25,13 @@ import org.haarbiter.common.model.position.Position;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.sim.AssumptionContract;
-import org.haarbiter.testkit.MariadbServer;
 import org.haarbiter.testkit.Polling;
-import org.haarbiter.testkit.ReplicatedGroup;
 import org.haarbiter.testkit.ServerBinaries;
-import org.haarbiter.testkit.ServerSpec;
-import org.haarbiter.testkit.SqlServer;
-import org.haarbiter.testkit.TestAccount;
+import org.haarbiter.testkit.server.MariadbServer;
+import org.haarbiter.testkit.server.ReplicatedGroup;
+import org.haarbiter.testkit.server.ServerSpec;
+import org.haarbiter.testkit.server.SqlServer;
+import org.haarbiter.testkit.server.TestAccount;
 import org.jspecify.annotations.Nullable;
 
 /** Three real servers for {@link AssumptionContract}, which its tests share. The agent's engine probes and controls them. */

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.haarbiter.agent.engine.Observation;
-import org.haarbiter.testkit.RedisServer;
 import org.haarbiter.testkit.ServerBinaries;
+import org.haarbiter.testkit.server.RedisServer;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 

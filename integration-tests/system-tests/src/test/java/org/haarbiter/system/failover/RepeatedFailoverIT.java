@@ -6,12 +6,12 @@ import java.nio.file.Path;
 import java.time.Duration;
 import org.haarbiter.common.api.GroupView;
 import org.haarbiter.common.model.ProblemCode;
-import org.haarbiter.testkit.SqlServer;
 import org.haarbiter.testkit.cluster.CommandOutput;
 import org.haarbiter.testkit.cluster.HactlRunner;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
 import org.haarbiter.testkit.cluster.WorkDirectories;
+import org.haarbiter.testkit.server.SqlServer;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 

@@ -11,10 +11,10 @@ import java.util.regex.Pattern;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.testkit.Checkout;
 import org.haarbiter.testkit.ChildProcess;
-import org.haarbiter.testkit.DatabaseServer;
 import org.haarbiter.testkit.Host;
 import org.haarbiter.testkit.ServerBinaries;
 import org.haarbiter.testkit.cluster.TestCluster;
+import org.haarbiter.testkit.server.DatabaseServer;
 
 /** Starts name servers in front of a test cluster, configured with the code blocks of the how-to guides. */
 final class GuideResolvers {

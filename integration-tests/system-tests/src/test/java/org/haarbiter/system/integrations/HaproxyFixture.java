@@ -15,11 +15,11 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.net.FreeEndpoint;
-import org.haarbiter.testkit.HaproxyServer;
 import org.haarbiter.testkit.Host;
 import org.haarbiter.testkit.Polling;
-import org.haarbiter.testkit.TestAccount;
 import org.haarbiter.testkit.cluster.TestCluster;
+import org.haarbiter.testkit.server.HaproxyServer;
+import org.haarbiter.testkit.server.TestAccount;
 
 /** A real HAProxy with conf/haproxy.cfg in front of a group of three SQL servers. Not thread-safe. */
 final class HaproxyFixture implements AutoCloseable {

@@ -13,7 +13,7 @@ import java.util.concurrent.TimeUnit;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.testkit.Checkout;
 import org.haarbiter.testkit.ServerBinaries;
-import org.haarbiter.testkit.TestAccount;
+import org.haarbiter.testkit.server.TestAccount;
 
 /** A non-Java application: a script in {@code src/test/clients} that sets one key for each input line. */
 final class ScriptedSentinelClient implements SentinelClient {

@@ -9,7 +9,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.testkit.TestAccount;
+import org.haarbiter.testkit.server.TestAccount;
 import org.redisson.Redisson;
 import org.redisson.api.RedissonClient;
 import org.redisson.client.codec.StringCodec;

@@ -13,10 +13,10 @@ import java.util.concurrent.CompletableFuture;
 import org.haarbiter.bench.member.MemberFleet;
 import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.Polling;
-import org.haarbiter.testkit.SqlServer;
 import org.haarbiter.testkit.cluster.CommandOutput;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
 import org.haarbiter.testkit.cluster.WorkDirectories;
+import org.haarbiter.testkit.server.SqlServer;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 

@@ -12,12 +12,12 @@ import java.util.List;
 import java.util.Objects;
 import org.haarbiter.common.api.GroupView;
 import org.haarbiter.common.api.ReadinessView;
-import org.haarbiter.testkit.SqlServer;
-import org.haarbiter.testkit.WriteWorkload;
 import org.haarbiter.testkit.cluster.HactlRunner;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
 import org.haarbiter.testkit.cluster.WorkDirectories;
+import org.haarbiter.testkit.server.SqlServer;
+import org.haarbiter.testkit.workload.WriteWorkload;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 

@@ -1,10 +1,10 @@
 package org.haarbiter.system.operations;
 
-import org.haarbiter.testkit.MariadbServer;
 import org.haarbiter.testkit.ServerBinaries;
-import org.haarbiter.testkit.ServerSpec;
-import org.haarbiter.testkit.SqlServer;
 import org.haarbiter.testkit.cluster.TestCluster;
+import org.haarbiter.testkit.server.MariadbServer;
+import org.haarbiter.testkit.server.ServerSpec;
+import org.haarbiter.testkit.server.SqlServer;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.parallel.ResourceLock;
 

@@ -12,15 +12,15 @@ import org.haarbiter.common.api.MemberView;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.testkit.Checkout;
 import org.haarbiter.testkit.ChildProcess;
-import org.haarbiter.testkit.DatabaseServer;
 import org.haarbiter.testkit.Host;
-import org.haarbiter.testkit.SqlServer;
-import org.haarbiter.testkit.WriteWorkload;
 import org.haarbiter.testkit.cluster.ArbiterApi;
 import org.haarbiter.testkit.cluster.CommandOutput;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
 import org.haarbiter.testkit.cluster.WorkDirectories;
+import org.haarbiter.testkit.server.DatabaseServer;
+import org.haarbiter.testkit.server.SqlServer;
+import org.haarbiter.testkit.workload.WriteWorkload;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 

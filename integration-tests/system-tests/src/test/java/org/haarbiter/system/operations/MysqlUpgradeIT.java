@@ -7,14 +7,14 @@ import java.time.Duration;
 import java.util.List;
 import org.haarbiter.common.model.Severity;
 import org.haarbiter.system.MysqlVersions;
-import org.haarbiter.testkit.MysqlServer;
 import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.ServerBinaries;
-import org.haarbiter.testkit.SqlServer;
-import org.haarbiter.testkit.WriteWorkload;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
 import org.haarbiter.testkit.cluster.WorkDirectories;
+import org.haarbiter.testkit.server.MysqlServer;
+import org.haarbiter.testkit.server.SqlServer;
+import org.haarbiter.testkit.workload.WriteWorkload;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 

@@ -25,13 +25,13 @@ import org.haarbiter.testkit.Checkout;
 import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.Host;
 import org.haarbiter.testkit.Polling;
-import org.haarbiter.testkit.RedisServer;
-import org.haarbiter.testkit.ReplicatedGroup;
-import org.haarbiter.testkit.ServerSpec;
-import org.haarbiter.testkit.TestAccount;
 import org.haarbiter.testkit.cluster.CommandOutput;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
 import org.haarbiter.testkit.cluster.WorkDirectories;
+import org.haarbiter.testkit.server.RedisServer;
+import org.haarbiter.testkit.server.ReplicatedGroup;
+import org.haarbiter.testkit.server.ServerSpec;
+import org.haarbiter.testkit.server.TestAccount;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 

@@ -11,10 +11,10 @@ import java.util.TreeMap;
 import org.haarbiter.common.api.StatusView;
 import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.Polling;
-import org.haarbiter.testkit.SqlServer;
-import org.haarbiter.testkit.WriteHistory;
-import org.haarbiter.testkit.WriteWorkload;
 import org.haarbiter.testkit.cluster.TestCluster;
+import org.haarbiter.testkit.server.SqlServer;
+import org.haarbiter.testkit.workload.WriteHistory;
+import org.haarbiter.testkit.workload.WriteWorkload;
 
 /** Restarts the masters and agents of a cluster under load, as docs/how-to/install.md says for an upgrade. */
 final class RollingRestart {

@@ -9,12 +9,12 @@ import java.time.Duration;
 import java.util.List;
 import org.haarbiter.common.api.GroupView;
 import org.haarbiter.testkit.Checkout;
-import org.haarbiter.testkit.DatabaseServer;
 import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.cluster.CommandOutput;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
 import org.haarbiter.testkit.cluster.WorkDirectories;
+import org.haarbiter.testkit.server.DatabaseServer;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 

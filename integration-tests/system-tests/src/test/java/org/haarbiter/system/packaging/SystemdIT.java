@@ -14,13 +14,13 @@ import java.util.stream.Collectors;
 import org.haarbiter.common.api.GroupView;
 import org.haarbiter.system.RootPrivileges;
 import org.haarbiter.testkit.Polling;
-import org.haarbiter.testkit.SqlServer;
-import org.haarbiter.testkit.WriteHistory;
-import org.haarbiter.testkit.WriteWorkload;
 import org.haarbiter.testkit.cluster.HactlRunner;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
 import org.haarbiter.testkit.cluster.WorkDirectories;
+import org.haarbiter.testkit.server.SqlServer;
+import org.haarbiter.testkit.workload.WriteHistory;
+import org.haarbiter.testkit.workload.WriteWorkload;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 

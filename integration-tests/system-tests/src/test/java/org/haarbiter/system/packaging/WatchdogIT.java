@@ -16,12 +16,12 @@ import org.haarbiter.common.model.Severity;
 import org.haarbiter.testkit.Checkout;
 import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.Polling;
-import org.haarbiter.testkit.SqlServer;
-import org.haarbiter.testkit.TestAccount;
 import org.haarbiter.testkit.cluster.HactlRunner;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
 import org.haarbiter.testkit.cluster.WorkDirectories;
+import org.haarbiter.testkit.server.SqlServer;
+import org.haarbiter.testkit.server.TestAccount;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 

@@ -13,8 +13,8 @@ import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.os.DaemonThreads;
-import org.haarbiter.testkit.LoadToolRunner;
 import org.haarbiter.testkit.cluster.TestCluster;
+import org.haarbiter.testkit.workload.LoadToolRunner;
 
 /** Repeats sysbench and the batch job during an episode. Each run resolves the write name, and ends at its first error. */
 final class BackgroundJobs implements AutoCloseable {

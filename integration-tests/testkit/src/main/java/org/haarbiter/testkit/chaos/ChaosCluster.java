@@ -20,14 +20,14 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.haarbiter.common.os.DaemonThreads;
-import org.haarbiter.testkit.ChildServer;
-import org.haarbiter.testkit.DatabaseServer;
-import org.haarbiter.testkit.LoadToolRunner;
-import org.haarbiter.testkit.MysqlServer;
 import org.haarbiter.testkit.Polling;
-import org.haarbiter.testkit.SqlServer;
 import org.haarbiter.testkit.VirtualNetwork.Node;
 import org.haarbiter.testkit.cluster.TestCluster;
+import org.haarbiter.testkit.server.ChildServer;
+import org.haarbiter.testkit.server.DatabaseServer;
+import org.haarbiter.testkit.server.MysqlServer;
+import org.haarbiter.testkit.server.SqlServer;
+import org.haarbiter.testkit.workload.LoadToolRunner;
 
 /** A test cluster whose hosts restart their processes, and the faults that can hit it. Faults may be injected from any thread. */
 final class ChaosCluster implements AutoCloseable {

@@ -9,12 +9,12 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutionException;
-import org.haarbiter.testkit.DatabaseServer;
 import org.haarbiter.testkit.Polling;
-import org.haarbiter.testkit.SharedCounter;
-import org.haarbiter.testkit.WriteHistory;
 import org.haarbiter.testkit.cluster.SiteClients;
 import org.haarbiter.testkit.cluster.TestCluster;
+import org.haarbiter.testkit.server.DatabaseServer;
+import org.haarbiter.testkit.workload.SharedCounter;
+import org.haarbiter.testkit.workload.WriteHistory;
 
 /**
  * Runs an episode's clients and faults on a cluster without the arbiter, and reports what the clients saw. Nothing fails

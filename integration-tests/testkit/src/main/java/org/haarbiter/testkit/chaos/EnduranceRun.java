@@ -26,13 +26,13 @@ import org.haarbiter.common.api.EventView;
 import org.haarbiter.common.api.GroupView;
 import org.haarbiter.common.api.MemberView;
 import org.haarbiter.common.model.ProblemCode;
-import org.haarbiter.testkit.MysqlServer;
 import org.haarbiter.testkit.Polling;
-import org.haarbiter.testkit.SqlServer;
 import org.haarbiter.testkit.chaos.EpisodeGenerator.Episode;
 import org.haarbiter.testkit.cluster.ArbiterApi;
 import org.haarbiter.testkit.cluster.DaemonSetup;
 import org.haarbiter.testkit.cluster.TestCluster;
+import org.haarbiter.testkit.server.MysqlServer;
+import org.haarbiter.testkit.server.SqlServer;
 
 /**
  * The endurance test: its episodes, what an operator does between them, and the verdict on the resources of the masters and agents. No

@@ -6,10 +6,10 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.haarbiter.common.api.WhyView;
-import org.haarbiter.testkit.DatabaseServer;
 import org.haarbiter.testkit.VirtualNetwork;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestTopology;
+import org.haarbiter.testkit.server.DatabaseServer;
 
 /**
  * The roles at the start of an episode, by which its faults name their targets.

@@ -34,18 +34,18 @@ import org.haarbiter.common.api.WhyView;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.os.DaemonThreads;
-import org.haarbiter.testkit.DataClient;
-import org.haarbiter.testkit.DatabaseServer;
-import org.haarbiter.testkit.HistoryChecker;
 import org.haarbiter.testkit.Polling;
-import org.haarbiter.testkit.SharedCounter;
-import org.haarbiter.testkit.WriteHistory.Acknowledgement;
 import org.haarbiter.testkit.chaos.Violation.Kind;
 import org.haarbiter.testkit.cluster.ArbiterApi;
 import org.haarbiter.testkit.cluster.RunVerifier;
 import org.haarbiter.testkit.cluster.SiteClients;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestTopology;
+import org.haarbiter.testkit.server.DatabaseServer;
+import org.haarbiter.testkit.workload.DataClient;
+import org.haarbiter.testkit.workload.HistoryChecker;
+import org.haarbiter.testkit.workload.SharedCounter;
+import org.haarbiter.testkit.workload.WriteHistory.Acknowledgement;
 import org.jspecify.annotations.Nullable;
 
 /** Runs one episode on a healthy cluster. From the first fault to the verdict it sends no command, apart from a scheduled switchover. */

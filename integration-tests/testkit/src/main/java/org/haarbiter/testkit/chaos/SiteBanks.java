@@ -10,12 +10,12 @@ import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.testkit.BankApplication;
-import org.haarbiter.testkit.BankApplication.Attempt;
 import org.haarbiter.testkit.Polling;
-import org.haarbiter.testkit.SqlServer;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestTopology;
+import org.haarbiter.testkit.server.SqlServer;
+import org.haarbiter.testkit.workload.BankApplication;
+import org.haarbiter.testkit.workload.BankApplication.Attempt;
 
 /** A {@link BankApplication} in each client site, which lets {@code ha-client} resolve its lost commits. Each site has another driver. */
 final class SiteBanks implements AutoCloseable {

@@ -10,11 +10,11 @@ import java.util.Objects;
 import java.util.Set;
 import org.haarbiter.testkit.Checkout;
 import org.haarbiter.testkit.ChildProcess;
-import org.haarbiter.testkit.ChildServer;
-import org.haarbiter.testkit.MysqlServer;
 import org.haarbiter.testkit.VirtualNetwork;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestDisks;
+import org.haarbiter.testkit.server.ChildServer;
+import org.haarbiter.testkit.server.MysqlServer;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -8,9 +8,9 @@ import java.util.Objects;
 import java.util.Set;
 import org.haarbiter.common.api.SwitchView;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.testkit.DatabaseServer;
-import org.haarbiter.testkit.WriteHistory;
-import org.haarbiter.testkit.WriteHistory.Acknowledgement;
+import org.haarbiter.testkit.server.DatabaseServer;
+import org.haarbiter.testkit.workload.WriteHistory;
+import org.haarbiter.testkit.workload.WriteHistory.Acknowledgement;
 
 /** Records when an episode's faults happened, and draws them as SVG above its switches and the latency of each write. Thread-safe. */
 final class Timeline {

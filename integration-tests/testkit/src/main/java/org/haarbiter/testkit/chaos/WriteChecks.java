@@ -11,10 +11,10 @@ import java.util.stream.Collectors;
 import org.haarbiter.common.api.SwitchView;
 import org.haarbiter.common.model.DataLoss;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.testkit.SharedCounter;
-import org.haarbiter.testkit.WriteHistory;
-import org.haarbiter.testkit.WriteHistory.Acknowledgement;
 import org.haarbiter.testkit.chaos.Violation.Kind;
+import org.haarbiter.testkit.workload.SharedCounter;
+import org.haarbiter.testkit.workload.WriteHistory;
+import org.haarbiter.testkit.workload.WriteHistory.Acknowledgement;
 import org.jspecify.annotations.Nullable;
 
 /** Pure checks of acknowledged writes against the stored data and the audit log. */

@@ -4,8 +4,8 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import org.haarbiter.testkit.DatabaseServer;
-import org.haarbiter.testkit.WriteWorkload;
+import org.haarbiter.testkit.server.DatabaseServer;
+import org.haarbiter.testkit.workload.WriteWorkload;
 
 /** The HA system that consists of the test cluster's own masters and agents. */
 public record ArbiterSystem(TestCluster cluster) implements HaSystem {

@@ -16,9 +16,9 @@ import org.haarbiter.common.tls.TlsContext;
 import org.haarbiter.testkit.Checkout;
 import org.haarbiter.testkit.Host;
 import org.haarbiter.testkit.Polling;
-import org.haarbiter.testkit.TestAccount;
-import org.haarbiter.testkit.WriteWorkload;
 import org.haarbiter.testkit.cluster.TestClusterSpec.Engine;
+import org.haarbiter.testkit.server.TestAccount;
+import org.haarbiter.testkit.workload.WriteWorkload;
 import org.jspecify.annotations.Nullable;
 import org.testcontainers.containers.ComposeContainer;
 

@@ -25,10 +25,10 @@ import org.haarbiter.common.api.MemberView;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.testkit.ChildProcess;
-import org.haarbiter.testkit.MysqlServer;
 import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.ServerBinaries;
-import org.haarbiter.testkit.SqlServer;
+import org.haarbiter.testkit.server.MysqlServer;
+import org.haarbiter.testkit.server.SqlServer;
 
 /**
  * Crashes the primary of a MySQL group of three under load, restarts it as its systemd unit would, and compares all members once it has

@@ -12,7 +12,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.testkit.Polling;
-import org.haarbiter.testkit.SqlServer;
+import org.haarbiter.testkit.server.SqlServer;
 
 /**
  * Sessions that run DML, DDL, XA transactions and log rotations on a MySQL primary until it crashes. They log in as root, so that offline

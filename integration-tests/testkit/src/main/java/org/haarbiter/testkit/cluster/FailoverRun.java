@@ -8,11 +8,11 @@ import java.util.Locale;
 import java.util.Set;
 import java.util.SortedMap;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.testkit.DataClient;
-import org.haarbiter.testkit.DatabaseServer;
-import org.haarbiter.testkit.HistoryChecker;
-import org.haarbiter.testkit.WriteHistory;
-import org.haarbiter.testkit.WriteWorkload;
+import org.haarbiter.testkit.server.DatabaseServer;
+import org.haarbiter.testkit.workload.DataClient;
+import org.haarbiter.testkit.workload.HistoryChecker;
+import org.haarbiter.testkit.workload.WriteHistory;
+import org.haarbiter.testkit.workload.WriteWorkload;
 
 /**
  * One failover under load: a client writes continuously, a fault is injected into the primary, and the client's history

@@ -1,7 +1,7 @@
 package org.haarbiter.testkit.cluster;
 
 import java.io.IOException;
-import org.haarbiter.testkit.DatabaseServer;
+import org.haarbiter.testkit.server.DatabaseServer;
 
 /** A fault that is injected into the primary. */
 public enum Fault {

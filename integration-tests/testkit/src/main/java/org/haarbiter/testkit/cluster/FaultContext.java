@@ -6,8 +6,8 @@ import java.util.List;
 import java.util.Random;
 import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.testkit.ChildProcess;
-import org.haarbiter.testkit.DatabaseServer;
 import org.haarbiter.testkit.VirtualNetwork;
+import org.haarbiter.testkit.server.DatabaseServer;
 
 /** A healthy test cluster, with its primary and leader as of the start of a fault scenario. Not thread-safe. */
 final class FaultContext {

@@ -4,8 +4,8 @@ import java.io.IOException;
 import java.util.EnumSet;
 import java.util.Random;
 import java.util.Set;
-import org.haarbiter.testkit.DataClient;
 import org.haarbiter.testkit.cluster.TestClusterSpec.Engine;
+import org.haarbiter.testkit.workload.DataClient;
 
 /**
  * A declarative fault scenario. In every scenario, the client histories must show no violations and the group must

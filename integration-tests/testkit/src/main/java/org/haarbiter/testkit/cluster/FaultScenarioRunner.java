@@ -18,9 +18,9 @@ import org.awaitility.core.ConditionTimeoutException;
 import org.haarbiter.common.api.GroupView;
 import org.haarbiter.common.api.MemberView;
 import org.haarbiter.common.api.SwitchView;
-import org.haarbiter.testkit.DataClient;
-import org.haarbiter.testkit.DatabaseServer;
-import org.haarbiter.testkit.HistoryChecker;
+import org.haarbiter.testkit.server.DatabaseServer;
+import org.haarbiter.testkit.workload.DataClient;
+import org.haarbiter.testkit.workload.HistoryChecker;
 import org.jspecify.annotations.Nullable;
 
 /**

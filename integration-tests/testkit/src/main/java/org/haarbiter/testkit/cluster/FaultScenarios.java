@@ -16,14 +16,14 @@ import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
 import org.haarbiter.testkit.ChildProcess;
-import org.haarbiter.testkit.ConnectionHog;
-import org.haarbiter.testkit.DataClient;
-import org.haarbiter.testkit.DatabaseServer;
 import org.haarbiter.testkit.LoopbackDisk;
 import org.haarbiter.testkit.Polling;
-import org.haarbiter.testkit.RedisServer;
-import org.haarbiter.testkit.TestAccount;
 import org.haarbiter.testkit.VirtualNetwork;
+import org.haarbiter.testkit.server.DatabaseServer;
+import org.haarbiter.testkit.server.RedisServer;
+import org.haarbiter.testkit.server.TestAccount;
+import org.haarbiter.testkit.workload.ConnectionHog;
+import org.haarbiter.testkit.workload.DataClient;
 import redis.clients.jedis.Jedis;
 
 /** The catalogue of scenarios. */

@@ -3,8 +3,8 @@ package org.haarbiter.testkit.cluster;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.SortedMap;
-import org.haarbiter.testkit.DatabaseServer;
-import org.haarbiter.testkit.WriteWorkload;
+import org.haarbiter.testkit.server.DatabaseServer;
+import org.haarbiter.testkit.workload.WriteWorkload;
 
 /**
  * The HA system that manages a test cluster's group: the arbiter, or another system that it is compared with. Not

@@ -26,8 +26,8 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.settings.SettingsReader;
 import org.haarbiter.common.settings.Timing;
 import org.haarbiter.testkit.ChildProcess;
-import org.haarbiter.testkit.DnsQuery;
 import org.haarbiter.testkit.Host;
+import org.haarbiter.testkit.dns.DnsQuery;
 import picocli.CommandLine.Option;
 
 /**

@@ -12,9 +12,9 @@ import org.haarbiter.common.api.GroupView;
 import org.haarbiter.common.api.SwitchView;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.settings.Timing;
-import org.haarbiter.testkit.DatabaseServer;
-import org.haarbiter.testkit.HistoryChecker;
 import org.haarbiter.testkit.Polling;
+import org.haarbiter.testkit.server.DatabaseServer;
+import org.haarbiter.testkit.workload.HistoryChecker;
 import org.jspecify.annotations.Nullable;
 
 /** The checks that scripted fault scenarios and chaos episodes share. Each returns a message for each violation. Not thread-safe. */

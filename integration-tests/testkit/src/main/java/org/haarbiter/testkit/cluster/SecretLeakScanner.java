@@ -11,7 +11,7 @@ import java.util.TreeSet;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
-import org.haarbiter.testkit.TestAccount;
+import org.haarbiter.testkit.server.TestAccount;
 
 /**
  * Detects passwords in the output of masters, agents and hactl. All logs and audit logs are scanned whenever a test

@@ -6,15 +6,15 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
 import java.util.TreeMap;
-import org.haarbiter.testkit.ClientBehavior;
-import org.haarbiter.testkit.DataClient;
-import org.haarbiter.testkit.HistoryChecker;
-import org.haarbiter.testkit.HistoryChecker.Writer;
-import org.haarbiter.testkit.ReadWorkload;
-import org.haarbiter.testkit.SharedCounter;
-import org.haarbiter.testkit.WriteHistory;
-import org.haarbiter.testkit.WriteHistory.Acknowledgement;
-import org.haarbiter.testkit.WriteWorkload;
+import org.haarbiter.testkit.workload.ClientBehavior;
+import org.haarbiter.testkit.workload.DataClient;
+import org.haarbiter.testkit.workload.HistoryChecker;
+import org.haarbiter.testkit.workload.HistoryChecker.Writer;
+import org.haarbiter.testkit.workload.ReadWorkload;
+import org.haarbiter.testkit.workload.SharedCounter;
+import org.haarbiter.testkit.workload.WriteHistory;
+import org.haarbiter.testkit.workload.WriteHistory.Acknowledgement;
+import org.haarbiter.testkit.workload.WriteWorkload;
 
 /**
  * The clients of a fault scenario. Each client site has a writer that writes to any writable member, and a reader that

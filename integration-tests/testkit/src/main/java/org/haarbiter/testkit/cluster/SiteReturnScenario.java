@@ -19,9 +19,9 @@ import java.util.stream.Stream;
 import org.haarbiter.common.api.EventView;
 import org.haarbiter.common.api.GroupView;
 import org.haarbiter.testkit.Polling;
-import org.haarbiter.testkit.SqlServer;
 import org.haarbiter.testkit.VirtualNetwork;
-import org.haarbiter.testkit.WriteWorkload;
+import org.haarbiter.testkit.server.SqlServer;
+import org.haarbiter.testkit.workload.WriteWorkload;
 
 /**
  * Real MySQL and MariaDB groups lose the site of their primaries under load. The site returns with errant transactions, and the

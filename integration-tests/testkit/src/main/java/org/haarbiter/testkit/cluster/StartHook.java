@@ -3,7 +3,7 @@ package org.haarbiter.testkit.cluster;
 import java.io.IOException;
 import java.util.concurrent.TimeUnit;
 import org.haarbiter.testkit.Checkout;
-import org.haarbiter.testkit.DatabaseServer;
+import org.haarbiter.testkit.server.DatabaseServer;
 
 /** Runs {@code ha-agent before-start}, as a server's systemd unit does. It affects only a crashed MySQL primary. */
 public final class StartHook {

@@ -7,11 +7,11 @@ import java.util.List;
 import java.util.stream.Collectors;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.testkit.ChildProcess;
-import org.haarbiter.testkit.DatabaseServer;
-import org.haarbiter.testkit.ElasticsearchCluster;
-import org.haarbiter.testkit.ElasticsearchNode;
-import org.haarbiter.testkit.SqlServer;
-import org.haarbiter.testkit.TestAccount;
+import org.haarbiter.testkit.server.DatabaseServer;
+import org.haarbiter.testkit.server.ElasticsearchCluster;
+import org.haarbiter.testkit.server.ElasticsearchNode;
+import org.haarbiter.testkit.server.SqlServer;
+import org.haarbiter.testkit.server.TestAccount;
 
 /** The {@code ha-agent} processes of a {@link TestCluster}. Each has the name of its server. Not thread-safe. */
 public final class TestAgents {

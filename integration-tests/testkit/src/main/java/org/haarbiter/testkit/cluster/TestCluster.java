@@ -11,15 +11,15 @@ import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.GroupView;
 import org.haarbiter.common.api.MemberView;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.testkit.BaseSettings;
 import org.haarbiter.testkit.Checkout;
 import org.haarbiter.testkit.ChildProcess;
-import org.haarbiter.testkit.DatabaseServer;
-import org.haarbiter.testkit.MysqlServer;
-import org.haarbiter.testkit.ReplicatedGroup;
 import org.haarbiter.testkit.ServerBinaries;
-import org.haarbiter.testkit.ServerSpec;
-import org.haarbiter.testkit.SqlServer;
+import org.haarbiter.testkit.server.BaseSettings;
+import org.haarbiter.testkit.server.DatabaseServer;
+import org.haarbiter.testkit.server.MysqlServer;
+import org.haarbiter.testkit.server.ReplicatedGroup;
+import org.haarbiter.testkit.server.ServerSpec;
+import org.haarbiter.testkit.server.SqlServer;
 
 /**
  * A complete deployment: masters, a group of database servers with their agents, and a DNS server. All are real processes, started as an

@@ -4,7 +4,7 @@ import java.nio.file.Path;
 import java.util.Collections;
 import java.util.List;
 import java.util.function.Consumer;
-import org.haarbiter.testkit.BaseSettings;
+import org.haarbiter.testkit.server.BaseSettings;
 
 /**
  * The specification of a test cluster.

@@ -7,10 +7,10 @@ import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.testkit.BindServer;
 import org.haarbiter.testkit.Host;
-import org.haarbiter.testkit.WriteWorkload;
-import org.haarbiter.testkit.ZoneKey;
+import org.haarbiter.testkit.dns.BindServer;
+import org.haarbiter.testkit.dns.ZoneKey;
+import org.haarbiter.testkit.workload.WriteWorkload;
 
 /** The DNS of a {@link TestCluster}: a BIND server, which is the zone's primary or a secondary of the masters' embedded DNS servers. */
 public final class TestDns {

@@ -13,12 +13,12 @@ import java.util.stream.Collectors;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.testkit.Checkout;
 import org.haarbiter.testkit.ChildProcess;
-import org.haarbiter.testkit.DnsQuery;
 import org.haarbiter.testkit.Host;
 import org.haarbiter.testkit.Polling;
-import org.haarbiter.testkit.RedisServer;
-import org.haarbiter.testkit.ServerSpec;
-import org.haarbiter.testkit.TestAccount;
+import org.haarbiter.testkit.dns.DnsQuery;
+import org.haarbiter.testkit.server.RedisServer;
+import org.haarbiter.testkit.server.ServerSpec;
+import org.haarbiter.testkit.server.TestAccount;
 import org.jspecify.annotations.Nullable;
 import redis.clients.jedis.Jedis;
 

@@ -11,9 +11,9 @@ import org.haarbiter.common.api.SwitchView;
 import org.haarbiter.common.model.DataLoss;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Proof;
-import org.haarbiter.testkit.SharedCounter;
-import org.haarbiter.testkit.WriteHistory.Acknowledgement;
 import org.haarbiter.testkit.chaos.Violation.Kind;
+import org.haarbiter.testkit.workload.SharedCounter;
+import org.haarbiter.testkit.workload.WriteHistory.Acknowledgement;
 import org.junit.jupiter.api.Test;
 
 class WriteChecksTest {
