@@ -179,7 +179,7 @@ class CheckCommandTest {
     void statusOmitsNoCriticalProblemAndNoFailure() {
         List<Problem> problems = new ArrayList<>(List.of(WARNING, INFO, CRITICAL.withSeverity(Severity.WARNING)));
         Stream.of(ProblemCode.values())
-                .filter(code -> code.name().startsWith("ES_"))
+                .filter(code -> code.name().matches("(ES|REDIS)_.*"))
                 .forEach(code -> problems.add(Problem.critical(code, "Bad.", "")));
         assertThat(problems).hasSizeGreaterThan(StatusCommand.MAX_PROBLEMS + 3);
         arbiter.server("orders/db-2").problems = problems;
