@@ -22,6 +22,7 @@ import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
 import org.haarbiter.common.join.JoinException;
 import org.haarbiter.common.settings.Credentials;
+import org.haarbiter.common.time.Deadline;
 import org.jspecify.annotations.Nullable;
 
 /** Joins a MySQL or MariaDB server, through its Unix socket. */
@@ -274,8 +275,8 @@ final class SqlServerSetup implements ServerSetup {
         }
     }
 
-    private static long deadline() {
-        return System.nanoTime() + TIMEOUT.toNanos();
+    private static Deadline deadline() {
+        return Deadline.after(TIMEOUT);
     }
 
     @Override

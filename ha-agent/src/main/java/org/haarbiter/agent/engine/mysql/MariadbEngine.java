@@ -63,6 +63,7 @@ import org.haarbiter.common.model.position.Position;
 import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.ratelimit.ConnectionLimits;
+import org.haarbiter.common.time.Deadline;
 import org.haarbiter.common.tls.TlsContext;
 import org.haarbiter.common.tls.TlsSettings;
 import org.jspecify.annotations.Nullable;
@@ -73,10 +74,10 @@ import org.slf4j.LoggerFactory;
 public final class MariadbEngine extends SqlEngine {
     private static final Logger LOG = LoggerFactory.getLogger(MariadbEngine.class);
 
-    private static final long QUERY_WAIT_NANOS = 20_000_000;
-    private static final long DISCONNECT_TIMEOUT_NANOS = 60_000_000;
+    private static final Duration QUERY_WAIT = Duration.ofMillis(20);
+    private static final Duration DISCONNECT_TIMEOUT = Duration.ofMillis(60);
 
-    private static final long FENCE_TIMEOUT_NANOS = 100_000_000;
+    private static final Duration FENCE_TIMEOUT = Duration.ofMillis(100);
 
     /** A source with more recent contact than this is expected to respond when the replica disconnects. */
     private static final long SOURCE_IDLE_MILLIS = 400;
@@ -88,9 +89,9 @@ public final class MariadbEngine extends SqlEngine {
     private static final long INITIAL_RESET_PAUSE_NANOS = 2_000_000;
 
     private static final long POST_KILL_PAUSE_NANOS = 50_000_000;
-    private static final long SESSION_END_NANOS = 2_000_000_000;
+    private static final Duration SESSION_END_WAIT = Duration.ofSeconds(2);
     private static final long STALLED_SHUTDOWN_NANOS = 5_000_000_000L;
-    private static final long WAIT_STEP_MILLIS = 200;
+    private static final Duration WAIT_STEP = Duration.ofMillis(200);
     private static final long UNLIMITED_TIMEOUT_MILLIS = 3_600_000;
     private static final String MAX_ACK_TIMEOUT = "4294967295";
 
@@ -221,7 +222,7 @@ public final class MariadbEngine extends SqlEngine {
 
     /** Reads the purged GTIDs: the oldest binary log starts with the newest GTIDs of the purged logs before it. */
     @Override
-    public void refreshMetadata(ReconnectingMysqlConnection connection, ServerProcess server, long deadline)
+    public void refreshMetadata(ReconnectingMysqlConnection connection, ServerProcess server, Deadline deadline)
             throws MysqlException {
         // This statement blocks while commits wait for acks.
         QueryResult events =
@@ -409,7 +410,7 @@ public final class MariadbEngine extends SqlEngine {
     }
 
     @Override
-    public void onAttach(ReconnectingMysqlConnection connection, ServerProcess server, long deadline) {
+    public void onAttach(ReconnectingMysqlConnection connection, ServerProcess server, Deadline deadline) {
         relayRecovery.onRestart();
         cancelledCommits.onRestart();
         scheduler.onRestart();
@@ -460,46 +461,46 @@ public final class MariadbEngine extends SqlEngine {
         if (target == null) {
             return;
         }
-        long start = System.nanoTime();
+        Deadline start = Deadline.now();
         // It must stay pending for the whole fence, because it holds back new commits.
         ResumableQuery readOnlyQuery = new ResumableQuery("SET SESSION lock_wait_timeout=3600;SET GLOBAL read_only=1");
-        boolean fenced = fences.attempt("disabling writes", true, target, readOnlyQuery, start + QUERY_WAIT_NANOS);
+        boolean fenced = fences.attempt("disabling writes", true, target, readOnlyQuery, start.plus(QUERY_WAIT));
         int resetCount = local.resetConnections();
         ResumableQuery disconnect = new ResumableQuery(MariadbOfflineMode.disconnectSql(settings(), resetCount >= 0));
         if (fenced) {
-            killClientSessions(target, start + DISCONNECT_TIMEOUT_NANOS);
+            killClientSessions(target, start.plus(DISCONNECT_TIMEOUT));
         } else {
-            fenced = disconnectOrGoOffline(target, disconnect, start + FENCE_TIMEOUT_NANOS)
-                    || fences.attempt("disabling writes", true, target, readOnlyQuery, start + FENCE_TIMEOUT_NANOS);
+            fenced = disconnectOrGoOffline(target, disconnect, start.plus(FENCE_TIMEOUT))
+                    || fences.attempt("disabling writes", true, target, readOnlyQuery, start.plus(FENCE_TIMEOUT));
         }
         while (!fenced && gracePeriod.remainingNanos() > 0 && target.pollExit() == null) {
             // Setting read_only waits for running client statements, and one of them may begin to wait for an ack.
             // Connections to a paused server are reset too: their statements would run when it resumes.
             resetCount += Math.max(0, local.resetConnections());
-            long now = System.nanoTime();
-            long remainingNanos = gracePeriod.remainingNanos();
-            long stepDeadline = now + Math.min(DISCONNECT_TIMEOUT_NANOS, remainingNanos);
-            long readOnlyDeadline = now + Math.min(DISCONNECT_TIMEOUT_NANOS + QUERY_WAIT_NANOS, remainingNanos);
+            Deadline graceEnd = Deadline.after(Duration.ofNanos(gracePeriod.remainingNanos()));
+            Deadline stepDeadline = graceEnd.atMost(DISCONNECT_TIMEOUT);
+            Deadline readOnlyDeadline = graceEnd.atMost(DISCONNECT_TIMEOUT.plus(QUERY_WAIT));
             fenced = disconnectOrGoOffline(target, disconnect, stepDeadline)
                     || fences.attempt("disabling writes", true, target, readOnlyQuery, readOnlyDeadline);
             if (!fenced) {
                 // A server with a full listen queue refuses connections immediately; avoid a busy loop.
-                LockSupport.parkNanos(Math.min(stepDeadline - System.nanoTime(), gracePeriod.remainingNanos()));
+                LockSupport.parkNanos(Math.min(stepDeadline.remaining().toNanos(), gracePeriod.remainingNanos()));
             }
         }
         if (controlsScheduler) {
             // A server that is still writable must be killed on time.
-            suspendScheduler(target, (fenced ? System.nanoTime() : start) + FENCE_TIMEOUT_NANOS);
+            suspendScheduler(target, (fenced ? Deadline.now() : start).plus(FENCE_TIMEOUT));
         }
         if (fenced || target.pollExit() != null) {
-            LOG.info("fenced in {} us, {} connections reset", (System.nanoTime() - start) / 1_000, resetCount);
+            LOG.info("fenced in {} us, {} connections reset", (System.nanoTime() - start.nanos()) / 1_000, resetCount);
             return;
         }
         fences.killUnlessFenced(
-                target, "it did not become read-only within " + (System.nanoTime() - start) / 1_000_000 + " ms");
+                target,
+                "it did not become read-only within " + (System.nanoTime() - start.nanos()) / 1_000_000 + " ms");
     }
 
-    private void suspendScheduler(ServerProcess target, long deadline) {
+    private void suspendScheduler(ServerProcess target, Deadline deadline) {
         boolean stopped;
         scheduler.beginSuspension();
         try {
@@ -519,7 +520,7 @@ public final class MariadbEngine extends SqlEngine {
      *
      * @return true if commits wait, so that the server is now fenced by offline mode
      */
-    private boolean disconnectOrGoOffline(ServerProcess target, ResumableQuery disconnect, long deadline) {
+    private boolean disconnectOrGoOffline(ServerProcess target, ResumableQuery disconnect, Deadline deadline) {
         List<QueryResult> results = fences.queryOrNull("disconnecting clients", target, disconnect, deadline);
         if (results == null || !results.get(results.size() - 1).text(0, 0).equals("1")) {
             return false;
@@ -530,7 +531,7 @@ public final class MariadbEngine extends SqlEngine {
     }
 
     /** The result of {@link MariadbOfflineMode#STATUS_SQL}; null if the server is not offline. A replica is not queried. */
-    private @Nullable QueryResult offlineStatus(long deadline) throws EngineException {
+    private @Nullable QueryResult offlineStatus(Deadline deadline) throws EngineException {
         ReplicaStatus status = observer.lastReplication();
         if (!offline && status != null && !status.semiSync().sourceEnabled()) {
             return null;
@@ -546,7 +547,7 @@ public final class MariadbEngine extends SqlEngine {
      *
      * @throws EngineException also if it has killed the server
      */
-    private void removeWaitingCommits(long deadline) throws EngineException {
+    private void removeWaitingCommits(Deadline deadline) throws EngineException {
         QueryResult status = offlineStatus(deadline);
         if (status == null) {
             return;
@@ -563,7 +564,7 @@ public final class MariadbEngine extends SqlEngine {
     }
 
     /** Why a kill would not remove the waiting commits; null if it would. */
-    private @Nullable String recoveryObstacle(ServerProcess server, long deadline) throws EngineException {
+    private @Nullable String recoveryObstacle(ServerProcess server, Deadline deadline) throws EngineException {
         if (server.killProblem() != null) {
             return "the agent cannot kill the server";
         }
@@ -589,12 +590,12 @@ public final class MariadbEngine extends SqlEngine {
     }
 
     /** Gives the disconnected sessions time to end, and returns the {@linkplain MariadbPendingStatements#unprepared rest}. */
-    private Set<String> awaitUnpreparedSessions(long deadline) throws EngineException {
+    private Set<String> awaitUnpreparedSessions(Deadline deadline) throws EngineException {
         String operation = "listing the pending statements";
         String sql = MariadbPendingStatements.sql(settings());
-        long waitDeadline = System.nanoTime() + Math.min(SESSION_END_NANOS, (deadline - System.nanoTime()) / 2);
+        Deadline waitDeadline = deadline.half().atMost(SESSION_END_WAIT);
         Set<String> sessions = MariadbPendingStatements.unprepared(commands.run(operation, sql, deadline));
-        while (!sessions.isEmpty() && System.nanoTime() - waitDeadline < 0) {
+        while (!sessions.isEmpty() && !waitDeadline.hasPassed()) {
             LockSupport.parkNanos(POST_KILL_PAUSE_NANOS);
             // Later sessions are logins that offline mode is rejecting.
             sessions.retainAll(MariadbPendingStatements.unprepared(commands.run(operation, sql, deadline)));
@@ -604,7 +605,7 @@ public final class MariadbEngine extends SqlEngine {
 
     @Override
     public void completeWaitingCommits(Duration timeout) throws EngineException {
-        long deadline = System.nanoTime() + timeout.toNanos();
+        Deadline deadline = Deadline.after(timeout);
         if (offlineStatus(deadline) != null) {
             LOG.warn("completing any unacknowledged commits, because the failover may need this server's position");
             completeWaitingCommits(deadline);
@@ -612,7 +613,7 @@ public final class MariadbEngine extends SqlEngine {
     }
 
     /** Commits what waits on an offline server without telling any client, and replaces offline mode with read_only. */
-    private void completeWaitingCommits(long deadline) throws EngineException {
+    private void completeWaitingCommits(Deadline deadline) throws EngineException {
         String operation = "completing the unacknowledged commits";
         commands.run(operation, MariadbOfflineMode.disconnectSql(settings(), false), deadline);
         List<QueryResult> before = commands.run(
@@ -636,7 +637,7 @@ public final class MariadbEngine extends SqlEngine {
      *
      * @return true if the server is still offline
      */
-    private boolean keepWaitingCommits(PromoteRequest request, long deadline) throws EngineException {
+    private boolean keepWaitingCommits(PromoteRequest request, Deadline deadline) throws EngineException {
         QueryResult status = offlineStatus(deadline);
         if (status == null) {
             return false;
@@ -657,7 +658,7 @@ public final class MariadbEngine extends SqlEngine {
         return false;
     }
 
-    private AgentReplica.@Nullable LogPosition endOfLog(long deadline) throws EngineException {
+    private AgentReplica.@Nullable LogPosition endOfLog(Deadline deadline) throws EngineException {
         try {
             return stallResolver.agentReplica().endOfLog(commands.connection(), local.process(), deadline);
         } catch (MysqlException e) {
@@ -670,7 +671,7 @@ public final class MariadbEngine extends SqlEngine {
         return offline;
     }
 
-    private void killClientSessions(ServerProcess target, long deadline) {
+    private void killClientSessions(ServerProcess target, Deadline deadline) {
         List<QueryResult> sessions = fences.queryOrNull(
                 "listing client sessions",
                 target,
@@ -700,7 +701,7 @@ public final class MariadbEngine extends SqlEngine {
 
     @Override
     @Nullable
-    Observation drainWrites(ServerProcess server, long deadline) throws EngineException {
+    Observation drainWrites(ServerProcess server, Deadline deadline) throws EngineException {
         boolean privileged = privilegedWrites.hasActiveSession(deadline);
         Observation drained = drainWithScheduler(server, deadline);
         if (!privileged) {
@@ -710,7 +711,7 @@ public final class MariadbEngine extends SqlEngine {
         return null;
     }
 
-    private @Nullable Observation drainWithScheduler(ServerProcess server, long deadline) throws EngineException {
+    private @Nullable Observation drainWithScheduler(ServerProcess server, Deadline deadline) throws EngineException {
         if (!controlsScheduler) {
             return super.drainWrites(server, deadline);
         }
@@ -742,7 +743,7 @@ public final class MariadbEngine extends SqlEngine {
     Observation sealGroupChannel(Duration timeout) throws EngineException {
         String operation = "stopping the receiver thread";
         rebuilds.requireDataAllowingLogReset(operation);
-        long deadline = System.nanoTime() + timeout.toNanos();
+        Deadline deadline = Deadline.after(timeout);
         removeWaitingCommits(deadline);
         ServerProcess server = local.process();
         serverIds.apply(commands, server.instance(), deadline);
@@ -762,7 +763,7 @@ public final class MariadbEngine extends SqlEngine {
      * Restarts a stopped applier on the existing relay log; true if anything was left to apply. A normal start would
      * discard the received transactions, including acknowledged ones.
      */
-    private boolean resumeRelayLog(ServerProcess server, Position applied, long deadline) throws EngineException {
+    private boolean resumeRelayLog(ServerProcess server, Position applied, Deadline deadline) throws EngineException {
         String operation = "reading the received position";
         QueryResult status =
                 commands.run(operation, "SHOW SLAVE STATUS", deadline).get(0);
@@ -787,7 +788,7 @@ public final class MariadbEngine extends SqlEngine {
      * @return the statement's result, followed by the results of {@link SqlObserver#fullProbeSql}; empty if the server
      *     has no source
      */
-    private List<QueryResult> stopReceiver(String operation, long deadline) throws EngineException {
+    private List<QueryResult> stopReceiver(String operation, Deadline deadline) throws EngineException {
         ReplicaStatus status = observer.lastReplication();
         long lastSeenMillis = observer.sourceLastSeenMillis();
         if (!local.canResetConnections()
@@ -796,24 +797,20 @@ public final class MariadbEngine extends SqlEngine {
                 && (lastSeenMillis < 0 || lastSeenMillis > SOURCE_IDLE_MILLIS)) {
             killReceiver(operation, deadline);
         }
-        long startNanos = System.nanoTime();
         // A reader's table lock blocks the applier, which in turn blocks STOP SLAVE.
-        long readerDeadline =
-                startNanos + Math.min(ApplierStallDetector.STALL_TIMEOUT_NANOS, Math.max(0, deadline - startNanos) / 2);
+        Deadline readerDeadline = deadline.half().atMost(ApplierStallDetector.STALL_TIMEOUT);
         boolean disconnected = false;
         long pauseNanos = INITIAL_RESET_PAUSE_NANOS;
-        long waitNanos = local.canResetConnections() && status != null
-                ? QUERY_WAIT_NANOS
-                : Math.max(0, readerDeadline - startNanos);
+        Duration wait = local.canResetConnections() && status != null ? QUERY_WAIT : readerDeadline.remaining();
         ResumableQuery stop = new ResumableQuery("STOP SLAVE IO_THREAD;" + observer.fullProbeSql());
         while (true) {
             try {
-                return commands.tryRun(stop, Math.min(deadline, System.nanoTime() + waitNanos));
+                return commands.tryRun(stop, deadline.atMost(wait));
             } catch (MysqlException e) {
                 if (isNotReplicaError(e)) {
                     return List.of();
                 }
-                if (e.kind() != MysqlException.Kind.TIMEOUT || System.nanoTime() - deadline >= 0) {
+                if (e.kind() != MysqlException.Kind.TIMEOUT || deadline.hasPassed()) {
                     throw commands.failure(operation, e);
                 }
             }
@@ -821,18 +818,16 @@ public final class MariadbEngine extends SqlEngine {
             if (source != null) {
                 local.resetOutgoing(source.port(), local.process());
             }
-            if (!disconnected && System.nanoTime() - readerDeadline >= 0) {
+            if (!disconnected && readerDeadline.hasPassed()) {
                 disconnected = true;
-                killClientSessions(local.process(), System.nanoTime() + DISCONNECT_TIMEOUT_NANOS);
+                killClientSessions(local.process(), Deadline.after(DISCONNECT_TIMEOUT));
             }
-            waitNanos = local.canResetConnections() && status != null
-                    ? pauseNanos
-                    : Math.max(0, deadline - System.nanoTime());
-            pauseNanos = Math.min(2 * pauseNanos, QUERY_WAIT_NANOS);
+            wait = local.canResetConnections() && status != null ? Duration.ofNanos(pauseNanos) : deadline.remaining();
+            pauseNanos = Math.min(2 * pauseNanos, QUERY_WAIT.toNanos());
         }
     }
 
-    private void killReceiver(String operation, long deadline) throws EngineException {
+    private void killReceiver(String operation, Deadline deadline) throws EngineException {
         QueryResult threads = commands.run(
                         operation, "SELECT ID FROM information_schema.PROCESSLIST WHERE COMMAND='Slave_IO'", deadline)
                 .get(0);
@@ -845,7 +840,7 @@ public final class MariadbEngine extends SqlEngine {
                     "killing the receiver thread",
                     local.process(),
                     "KILL " + threads.text(i, 0),
-                    System.nanoTime() + QUERY_WAIT_NANOS);
+                    Deadline.after(QUERY_WAIT));
         }
         if (!threads.isEmpty()) {
             // There is no way to observe when the killed thread is ready to be stopped without delay.
@@ -859,7 +854,7 @@ public final class MariadbEngine extends SqlEngine {
 
     @Override
     void enableWrites(PromoteRequest request, BooleanSupplier leaseValid, Duration timeout) throws EngineException {
-        long deadline = System.nanoTime() + timeout.toNanos();
+        Deadline deadline = Deadline.after(timeout);
         requireAtMostOne(request.requiredAcks());
         boolean commitsWait = keepWaitingCommits(request, deadline);
         String allowWrites = commitsWait ? ALLOW_WRITES + ";" + MariadbOfflineMode.DISABLE : ALLOW_WRITES;
@@ -899,7 +894,7 @@ public final class MariadbEngine extends SqlEngine {
      * another.
      */
     private void enableWritesThenStop(
-            PromoteRequest request, String allowWrites, BooleanSupplier leaseValid, long deadline)
+            PromoteRequest request, String allowWrites, BooleanSupplier leaseValid, Deadline deadline)
             throws EngineException {
         String operation = "enabling writes";
         fences.requireLease(request, leaseValid, deadline);
@@ -907,7 +902,7 @@ public final class MariadbEngine extends SqlEngine {
             commands.tryRun(
                     "STOP SLAVE SQL_THREAD;" + requiredAcksSql(request.requiredAcks()) + ";" + allowWrites
                             + ";STOP SLAVE",
-                    Math.min(deadline, System.nanoTime() + QUERY_WAIT_NANOS));
+                    deadline.atMost(QUERY_WAIT));
             return;
         } catch (MysqlException e) {
             if (e.kind() != MysqlException.Kind.TIMEOUT) {
@@ -931,9 +926,9 @@ public final class MariadbEngine extends SqlEngine {
      * @param mayDiscard see {@link FollowRequest#sourceHasAll}
      */
     private void awaitAppliedOrStall(
-            QueryResult positions, String target, boolean newSource, boolean mayDiscard, long deadline)
+            QueryResult positions, String target, boolean newSource, boolean mayDiscard, Deadline deadline)
             throws EngineException {
-        long halfDeadline = System.nanoTime() + (deadline - System.nanoTime()) / 2;
+        Deadline halfDeadline = deadline.half();
         try {
             QueryResult reached = awaitApplied(
                     positions, target, newSource ? repointStallDetector : null, newSource, halfDeadline, deadline);
@@ -968,8 +963,8 @@ public final class MariadbEngine extends SqlEngine {
             String target,
             @Nullable ApplierStallDetector stallDetector,
             boolean untilTableRebuild,
-            long waitDeadline,
-            long deadline)
+            Deadline waitDeadline,
+            Deadline deadline)
             throws EngineException {
         String operation = "applying everything up to " + target;
         boolean polled = false;
@@ -981,7 +976,7 @@ public final class MariadbEngine extends SqlEngine {
                 }
                 return positions;
             }
-            long remainingMillis = (waitDeadline - System.nanoTime()) / 1_000_000;
+            long remainingMillis = waitDeadline.remaining().toMillis();
             if (remainingMillis <= 0) {
                 throw new EngineException(operation + ": timed out; applied so far: " + positions.text(0, 0));
             }
@@ -1015,9 +1010,9 @@ public final class MariadbEngine extends SqlEngine {
                             operation,
                             "SELECT MASTER_GTID_WAIT("
                                     + SqlLiterals.quote(parse(target).newest().toString()) + ", "
-                                    + formatSeconds(Math.min(WAIT_STEP_MILLIS, remainingMillis) * 1_000_000)
+                                    + formatSeconds(Duration.ofMillis(Math.min(WAIT_STEP.toMillis(), remainingMillis)))
                                     + ");" + POSITIONS_SQL,
-                            Math.max(deadline, waitDeadline + WAIT_STEP_MILLIS * 1_000_000))
+                            deadline.notBefore(waitDeadline.plus(WAIT_STEP)))
                     .get(1);
         }
     }
@@ -1049,7 +1044,7 @@ public final class MariadbEngine extends SqlEngine {
     @Override
     public void setRequiredAcks(int expectedAcks, int requiredAcks, Duration timeout) throws EngineException {
         requireAtMostOne(requiredAcks);
-        long deadline = System.nanoTime() + timeout.toNanos();
+        Deadline deadline = Deadline.after(timeout);
         String operation = "setting required acks to " + requiredAcks;
         recordOriginals();
         verifyRequiredAcks(operation, expectedAcks, deadline);
@@ -1063,7 +1058,7 @@ public final class MariadbEngine extends SqlEngine {
      */
     @Override
     public void releaseCommits(String replicated, Duration timeout) throws EngineException {
-        long deadline = System.nanoTime() + timeout.toNanos();
+        Deadline deadline = Deadline.after(timeout);
         String operation = "releasing the commits up to " + replicated;
         // In this order, so that the position includes the waiting group, and everything that an ack would cover.
         AgentReplica.LogPosition end = endOfLog(deadline);
@@ -1099,9 +1094,9 @@ public final class MariadbEngine extends SqlEngine {
     }
 
     /** An applier stops after a kill of its query. The process list does not show its channel, so this waits for one of these to stop. */
-    private void restartKilledApplier(Set<String> wereRunning, long deadline) throws EngineException {
+    private void restartKilledApplier(Set<String> wereRunning, Deadline deadline) throws EngineException {
         String operation = "restarting the applier whose commit was released";
-        while (System.nanoTime() - deadline < 0) {
+        while (!deadline.hasPassed()) {
             Set<String> stopped = new TreeSet<>(wereRunning);
             stopped.removeAll(runningAppliers(
                     commands.run(operation, "SHOW ALL SLAVES STATUS", deadline).get(0)));
@@ -1115,7 +1110,7 @@ public final class MariadbEngine extends SqlEngine {
             if (!stopped.isEmpty()) {
                 return;
             }
-            LockSupport.parkNanos(QUERY_WAIT_NANOS);
+            LockSupport.parkNanos(QUERY_WAIT.toNanos());
         }
         throw new EngineException(operation + ": it has not stopped yet; start it if it does");
     }
@@ -1129,7 +1124,7 @@ public final class MariadbEngine extends SqlEngine {
 
     @Override
     void removeOldSource(Duration timeout) throws EngineException {
-        long deadline = System.nanoTime() + timeout.toNanos();
+        Deadline deadline = Deadline.after(timeout);
         String operation = "removing the old source";
         ReplicaStatus status = observer.queryReplication(operation, deadline);
         if (status.source() != null) {
@@ -1144,7 +1139,7 @@ public final class MariadbEngine extends SqlEngine {
 
     @Override
     void replicateFrom(FollowRequest request, Duration timeout) throws EngineException {
-        long deadline = System.nanoTime() + timeout.toNanos();
+        Deadline deadline = Deadline.after(timeout);
         String operation = "replicating from " + request.source();
         rebuilds.requireCompleteData(operation);
         if (applierStopPending && commands.connection().isPending()) {
@@ -1200,7 +1195,7 @@ public final class MariadbEngine extends SqlEngine {
                     operation,
                     "SELECT MASTER_GTID_WAIT("
                             + SqlLiterals.quote(relayRecovery.received().toString()) + ", "
-                            + formatSeconds((deadline - System.nanoTime()) / 2) + ")",
+                            + formatSeconds(deadline.half().remaining()) + ")",
                     deadline);
             stopApplier(operation, deadline);
         }
@@ -1269,7 +1264,7 @@ public final class MariadbEngine extends SqlEngine {
         }
     }
 
-    private void allowApplierWrites(ServerProcess server, long deadline) throws EngineException {
+    private void allowApplierWrites(ServerProcess server, Deadline deadline) throws EngineException {
         if (privilegedWrites.beforeApplier(server.instance(), deadline)) {
             // A check may have reported the setting.
             wakeUpHousekeeper();
@@ -1299,7 +1294,7 @@ public final class MariadbEngine extends SqlEngine {
      *
      * @return the final result of {@link #POSITIONS_SQL}
      */
-    private QueryResult stopApplier(String operation, long deadline) throws EngineException {
+    private QueryResult stopApplier(String operation, Deadline deadline) throws EngineException {
         ResumableQuery stop = new ResumableQuery("STOP SLAVE;" + POSITIONS_SQL + ";" + probeSql());
         ApplierStallDetector stallDetector = new ApplierStallDetector();
         boolean killed = false;
@@ -1309,8 +1304,7 @@ public final class MariadbEngine extends SqlEngine {
                 evictor.disconnectReaders(deadline);
             }
             try {
-                List<QueryResult> results =
-                        commands.tryRun(stop, Math.min(deadline, System.nanoTime() + WAIT_STEP_MILLIS * 1_000_000));
+                List<QueryResult> results = commands.tryRun(stop, deadline.atMost(WAIT_STEP));
                 applierStopPending = false;
                 if (killed) {
                     // A statement that completes despite the kill is in the binary log, but may be missing from
@@ -1319,7 +1313,7 @@ public final class MariadbEngine extends SqlEngine {
                 }
                 return results.get(1);
             } catch (MysqlException e) {
-                if (e.kind() != MysqlException.Kind.TIMEOUT || System.nanoTime() - deadline >= 0) {
+                if (e.kind() != MysqlException.Kind.TIMEOUT || deadline.hasPassed()) {
                     throw commands.failure(operation, e);
                 }
             }
@@ -1334,7 +1328,7 @@ public final class MariadbEngine extends SqlEngine {
      * @param positions a recent result of {@link #POSITIONS_SQL}
      * @return true if there were such writes
      */
-    private boolean skipWritesOfFormerIds(QueryResult positions, ProbeResult probe, long deadline)
+    private boolean skipWritesOfFormerIds(QueryResult positions, ProbeResult probe, Deadline deadline)
             throws EngineException {
         MariadbGtidSet replicated = parse(positions.text(0, 0));
         MariadbGtidSet start = replicated.union(parse(positions.text(0, 1))).newest();
@@ -1353,7 +1347,7 @@ public final class MariadbEngine extends SqlEngine {
      * Starts applying the relay logs from before a restart. Call it before the first command that may start replication
      * or that reads the server's position.
      */
-    private void recoverRelayLog(ServerProcess server, long deadline) throws EngineException {
+    private void recoverRelayLog(ServerProcess server, Deadline deadline) throws EngineException {
         if (!relayRecovery.isRecovered(server.instance())) {
             QueryResult positions = commands.run("reading the applied position", POSITIONS_SQL, deadline)
                     .get(0);
@@ -1370,22 +1364,22 @@ public final class MariadbEngine extends SqlEngine {
      * transactions, and reconfiguring the channel discards them. The only other server that has them may be the source,
      * which can fail. Transactions that are not applied in time are fetched again.
      */
-    private void awaitAppliedByFilePosition(String operation, long deadline) throws EngineException {
+    private void awaitAppliedByFilePosition(String operation, Deadline deadline) throws EngineException {
         if (stopReceiver(operation, deadline).isEmpty()) {
             return;
         }
         QueryResult status =
                 commands.run(operation, "SHOW SLAVE STATUS", deadline).get(0);
-        long halfTimeoutNanos = (deadline - System.nanoTime()) / 2;
         commands.run(
                 operation,
                 "SELECT MASTER_POS_WAIT(" + SqlLiterals.quote(status.text(0, "Master_Log_File")) + ", "
-                        + status.number(0, "Read_Master_Log_Pos", 0) + ", " + formatSeconds(halfTimeoutNanos) + ")",
+                        + status.number(0, "Read_Master_Log_Pos", 0) + ", "
+                        + formatSeconds(deadline.half().remaining()) + ")",
                 deadline);
     }
 
-    private static String formatSeconds(long nanos) {
-        return nanos / 1_000_000 + "e-3";
+    private static String formatSeconds(Duration time) {
+        return time.toMillis() + "e-3";
     }
 
     private void configureSource(
@@ -1396,7 +1390,7 @@ public final class MariadbEngine extends SqlEngine {
             QueryResult positions,
             String semiSyncSql,
             String operation,
-            long deadline)
+            Deadline deadline)
             throws EngineException {
         boolean sameSource = request.source().equals(status.source());
         if (sameSource && !hasOptions && status.applierRunning() && !MariadbDelay.isDelayed(commands, deadline)) {
@@ -1443,16 +1437,16 @@ public final class MariadbEngine extends SqlEngine {
      *
      * @return false if the receiver may not have the requested setting
      */
-    private boolean resetReceiver(FollowRequest request, String operation, long deadline) throws EngineException {
+    private boolean resetReceiver(FollowRequest request, String operation, Deadline deadline) throws EngineException {
         if (local.resetOutgoing(request.source().port(), local.process()) <= 0) {
             return false;
         }
-        long halfDeadline = System.nanoTime() + (deadline - System.nanoTime()) / 2;
+        Deadline halfDeadline = deadline.half();
         while (!observer.queryReplication(operation, deadline).matchesAcks(request.sendsAcks())) {
-            if (System.nanoTime() - halfDeadline >= 0) {
+            if (halfDeadline.hasPassed()) {
                 return false;
             }
-            LockSupport.parkNanos(QUERY_WAIT_NANOS);
+            LockSupport.parkNanos(QUERY_WAIT.toNanos());
         }
         return true;
     }
@@ -1461,7 +1455,7 @@ public final class MariadbEngine extends SqlEngine {
 
     @Override
     ErrantTransactionExporter.@Nullable Selection errantTransactions(
-            String primaryPosition, ProbeResult probe, ReplicaStatus status, long deadline) throws EngineException {
+            String primaryPosition, ProbeResult probe, ReplicaStatus status, Deadline deadline) throws EngineException {
         String operation = "exporting the errant transactions";
         MariadbGtidSet primary = parse(primaryPosition);
         if (!probe.applied().covers(status.received()) && !primary.covers(status.received())) {
@@ -1481,7 +1475,7 @@ public final class MariadbEngine extends SqlEngine {
     }
 
     @Override
-    void replaceData(HostPort donor, RebuildOptions options, ProgressListener progress, long deadline)
+    void replaceData(HostPort donor, RebuildOptions options, ProgressListener progress, Deadline deadline)
             throws EngineException {
         new MariadbBackupRestore(rebuilds, preparer().unloggedGtids(), donor, options, tls, progress, deadline).run();
     }
@@ -1500,7 +1494,7 @@ public final class MariadbEngine extends SqlEngine {
             QueryResult positions,
             String semiSyncSql,
             String operation,
-            long deadline)
+            Deadline deadline)
             throws EngineException {
         HostPort source = request.source();
         ReplicaStatus status = initialStatus;

@@ -48,6 +48,7 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.position.MysqlGtidSet;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.common.model.text.ErrorText;
+import org.haarbiter.common.time.Deadline;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -56,13 +57,13 @@ import org.slf4j.LoggerFactory;
 public final class MysqlEngine extends SqlEngine {
     private static final Logger LOG = LoggerFactory.getLogger(MysqlEngine.class);
 
-    private static final long EMPTY_COMMIT_WAIT_NANOS = 200_000_000;
+    private static final Duration EMPTY_COMMIT_WAIT = Duration.ofMillis(200);
 
-    private static final long QUERY_WAIT_NANOS = 20_000_000;
-    private static final long DISCONNECT_TIMEOUT_NANOS = 100_000_000;
-    private static final long STOP_TIMEOUT_NANOS = 100_000_000;
-    private static final long QUERY_TIMEOUT_NANOS = 2_000_000_000L;
-    private static final long WAIT_STEP_MILLIS = 200;
+    private static final Duration QUERY_WAIT = Duration.ofMillis(20);
+    private static final Duration DISCONNECT_TIMEOUT = Duration.ofMillis(100);
+    private static final Duration STOP_TIMEOUT = Duration.ofMillis(100);
+    private static final Duration QUERY_TIMEOUT = Duration.ofSeconds(2);
+    private static final Duration WAIT_STEP = Duration.ofMillis(200);
 
     /**
      * The shortest ack timeout that counts as unlimited. A shorter one lets commits succeed unacknowledged while an
@@ -103,7 +104,7 @@ public final class MysqlEngine extends SqlEngine {
     private static final String DISABLE_SEMI_SYNC = "SET GLOBAL rpl_semi_sync_source_enabled=0";
 
     /** How long disabling semi-sync may take before the ack receiver thread is assumed to be asleep. */
-    private static final long ACK_RECEIVER_EXIT_NANOS = 20_000_000;
+    private static final Duration ACK_RECEIVER_EXIT = Duration.ofMillis(20);
 
     private static final String MAX_ACK_TIMEOUT = "4294967295";
 
@@ -139,7 +140,7 @@ public final class MysqlEngine extends SqlEngine {
         super(settings, SqlDialect.MYSQL, new MysqlChannels());
         this.truncator = new BinlogTruncator(
                 settings.dataDirectory(), settings.rebuild().stateDirectory(), rebuilds.marker(), sql -> {
-                    long deadline = System.nanoTime() + QUERY_TIMEOUT_NANOS;
+                    Deadline deadline = Deadline.after(QUERY_TIMEOUT);
                     try (MysqlConnection session = local.openSession(deadline)) {
                         return session.run(sql, deadline).get(0);
                     }
@@ -291,7 +292,7 @@ public final class MysqlEngine extends SqlEngine {
     }
 
     @Override
-    public void onAttach(ReconnectingMysqlConnection connection, ServerProcess server, long deadline)
+    public void onAttach(ReconnectingMysqlConnection connection, ServerProcess server, Deadline deadline)
             throws MysqlException {
         relayLogDiscarded = false;
         refreshMetadata(connection, server, deadline);
@@ -299,7 +300,7 @@ public final class MysqlEngine extends SqlEngine {
 
     /** Rechecks the semi-sync plugins, because an operator may load one at run time. */
     @Override
-    public void refreshMetadata(ReconnectingMysqlConnection connection, ServerProcess server, long deadline)
+    public void refreshMetadata(ReconnectingMysqlConnection connection, ServerProcess server, Deadline deadline)
             throws MysqlException {
         plugins = SemiSyncPlugins.of(
                 connection.run(server, SemiSyncPlugins.SQL, deadline).get(0));
@@ -312,14 +313,14 @@ public final class MysqlEngine extends SqlEngine {
      * log in with that account.
      */
     @Override
-    public void warmLoginCache(long deadlineNanos) {
+    public void warmLoginCache(Deadline deadline) {
         if (!settings().replicationAccount().hasPassword()) {
             return;
         }
         String user = settings().replication().user();
         try (MysqlConnection session = MysqlConnection.connect(
                 settings().socket(), user, settings().replication().password())) {
-            session.login(deadlineNanos);
+            session.login(deadline);
         } catch (MysqlException | IOException e) {
             if (!(e instanceof MysqlException cause && cause.code() == OFFLINE_MODE)) {
                 LOG.info(
@@ -378,21 +379,21 @@ public final class MysqlEngine extends SqlEngine {
         if (target == null) {
             return;
         }
-        long start = System.nanoTime();
+        Deadline start = Deadline.now();
         // Set read-only first: offline mode also disconnects the semi-sync replicas, after which waiting commits block
         // it. Skip it during a rebuild: a clone fails on a read-only server, even in its last stage, and the recipient
         // has no client data to write.
         boolean readOnly = rebuilds.isRebuilding()
-                || fences.attempt("disabling writes", true, target, READ_ONLY, start + QUERY_WAIT_NANOS);
+                || fences.attempt("disabling writes", true, target, READ_ONLY, start.plus(QUERY_WAIT));
         ResumableQuery offlineQuery = new ResumableQuery("SET GLOBAL offline_mode=1");
         boolean disconnected =
-                fences.attempt("disconnecting clients", false, target, offlineQuery, start + DISCONNECT_TIMEOUT_NANOS);
+                fences.attempt("disconnecting clients", false, target, offlineQuery, start.plus(DISCONNECT_TIMEOUT));
         if (!disconnected && gracePeriod.remainingNanos() > 0) {
             // The clients of a hung server would otherwise wait until it is killed, long after its successor is
             // writable.
             local.resetConnections();
             disconnected = fences.attemptWithRetries(
-                    "disconnecting clients", false, target, offlineQuery, System.nanoTime(), gracePeriod);
+                    "disconnecting clients", false, target, offlineQuery, Deadline.now(), gracePeriod);
         }
         if (disconnected || target.pollExit() != null) {
             if (!readOnly) {
@@ -401,7 +402,8 @@ public final class MysqlEngine extends SqlEngine {
             return;
         }
         fences.killUnlessFenced(
-                target, "it did not enter offline mode within " + (System.nanoTime() - start) / 1_000_000 + " ms");
+                target,
+                "it did not enter offline mode within " + (System.nanoTime() - start.nanos()) / 1_000_000 + " ms");
     }
 
     @Override
@@ -419,7 +421,7 @@ public final class MysqlEngine extends SqlEngine {
     Observation sealGroupChannel(Duration timeout) throws EngineException {
         truncator.verify();
         rebuilds.requireDataAllowingLogReset("stopping the receiver thread");
-        long deadline = System.nanoTime() + timeout.toNanos();
+        Deadline deadline = Deadline.after(timeout);
         ServerProcess server = local.process();
         Observation observation;
         try {
@@ -451,28 +453,26 @@ public final class MysqlEngine extends SqlEngine {
      * the applier and therefore the stop, and no member could be promoted meanwhile. Readers can reconnect once this
      * server replicates from a source again.
      */
-    private List<QueryResult> stopReceiver(String sql, long deadline) throws EngineException, MysqlException {
-        long startNanos = System.nanoTime();
-        long readerDeadline =
-                startNanos + Math.min(ApplierStallDetector.STALL_TIMEOUT_NANOS, (deadline - startNanos) / 2);
+    private List<QueryResult> stopReceiver(String sql, Deadline deadline) throws EngineException, MysqlException {
+        Deadline readerDeadline = deadline.half().atMost(ApplierStallDetector.STALL_TIMEOUT);
         // A lock wait timeout arrives just after this loop. Only that error shows a former primary's stranded commits.
         ResumableQuery query = new ResumableQuery(sql);
         do {
             try {
-                return commands.tryRun(query, Math.min(readerDeadline, System.nanoTime() + QUERY_WAIT_NANOS));
+                return commands.tryRun(query, readerDeadline.atMost(QUERY_WAIT));
             } catch (MysqlException e) {
                 if (e.kind() != MysqlException.Kind.TIMEOUT) {
                     throw e;
                 }
             }
             abortConnectionAttempt();
-        } while (System.nanoTime() - readerDeadline < 0);
+        } while (!readerDeadline.hasPassed());
         fences.attempt(
                 "disconnecting readers that may block replication",
                 false,
                 local.process(),
                 "SET GLOBAL offline_mode=1",
-                System.nanoTime() + DISCONNECT_TIMEOUT_NANOS);
+                Deadline.after(DISCONNECT_TIMEOUT));
         // Offline mode exempts administrative accounts, such as a backup's.
         return evictor.tryRunEvictingReaders(query, deadline);
     }
@@ -491,7 +491,7 @@ public final class MysqlEngine extends SqlEngine {
         return e.kind() == MysqlException.Kind.REJECTED && (e.code() == NOT_CONFIGURED || e.code() == FATAL_ERROR);
     }
 
-    private void startApplier(long deadline) throws EngineException {
+    private void startApplier(Deadline deadline) throws EngineException {
         try {
             commands.tryRun(START_APPLIER, deadline);
         } catch (MysqlException e) {
@@ -507,7 +507,7 @@ public final class MysqlEngine extends SqlEngine {
     @Override
     void enableWrites(PromoteRequest request, BooleanSupplier leaseValid, Duration timeout) throws EngineException {
         truncator.verify();
-        long deadline = System.nanoTime() + timeout.toNanos();
+        Deadline deadline = Deadline.after(timeout);
         if (request.requiredAcks() > 0
                 && !plugins.sourceLoaded()
                 && !rereadPlugins(deadline).sourceLoaded()) {
@@ -545,7 +545,7 @@ public final class MysqlEngine extends SqlEngine {
      * True if commits still wait for acks on a fenced primary. Rotating the binary log would wait for them, and they
      * wait for replicas that cannot connect until offline mode is off.
      */
-    private boolean hasWaitingCommits(@Nullable ReplicaStatus status, long deadline) throws EngineException {
+    private boolean hasWaitingCommits(@Nullable ReplicaStatus status, Deadline deadline) throws EngineException {
         return (status == null || status.source() == null)
                 && observer.queryReplication("checking for waiting commits", deadline)
                                 .semiSync()
@@ -557,7 +557,7 @@ public final class MysqlEngine extends SqlEngine {
      * Rotates the binary log and waits for the position in one request. On a busy host each extra request adds
      * scheduling delay for the server's and the agent's threads.
      */
-    private void startLogAndAwaitApplied(String startLogSql, String target, long deadline) throws EngineException {
+    private void startLogAndAwaitApplied(String startLogSql, String target, Deadline deadline) throws EngineException {
         if (target.isEmpty()) {
             commands.run("rotating the binary log", startLogSql, deadline);
             return;
@@ -568,15 +568,15 @@ public final class MysqlEngine extends SqlEngine {
         ApplierStallDetector stallDetector = new ApplierStallDetector();
         boolean polled = false;
         while (true) {
-            long remainingMillis = (deadline - System.nanoTime()) / 1_000_000;
-            long stepMillis = Math.max(1, Math.min(WAIT_STEP_MILLIS, remainingMillis));
+            long remainingMillis = deadline.remaining().toMillis();
+            long stepMillis = Math.max(1, Math.min(WAIT_STEP.toMillis(), remainingMillis));
             List<QueryResult> results = commands.run(
                     operation,
                     (polled ? NO_OP : startLogSql)
                             + ";SELECT GTID_SUBTRACT(" + SqlLiterals.quote(target) + ", @@global.gtid_executed);"
                             + "SELECT WAIT_FOR_EXECUTED_GTID_SET(" + SqlLiterals.quote(target) + ", "
                             + stepMillis + "e-3)",
-                    deadline + WAIT_STEP_MILLIS * 1_000_000);
+                    deadline.plus(WAIT_STEP));
             missing = polled ? missing : results.get(1).text(0, 0);
             if (results.get(2).text(0, 0).equals("0")) {
                 LOG.info(
@@ -585,7 +585,7 @@ public final class MysqlEngine extends SqlEngine {
                         (System.nanoTime() - startNanos) / 1_000_000);
                 return;
             }
-            ReplicaStatus status = observer.queryReplication(operation, deadline + WAIT_STEP_MILLIS * 1_000_000);
+            ReplicaStatus status = observer.queryReplication(operation, deadline.plus(WAIT_STEP));
             if (status.applierErrno() != 0) {
                 throw new EngineException(operation + ": error " + status.applierErrno() + ": "
                         + ApplierErrorTracker.summarize(status.applierError()));
@@ -601,7 +601,7 @@ public final class MysqlEngine extends SqlEngine {
                 MysqlDelay.remove(commands, status, deadline);
             }
             polled = true;
-            if (System.nanoTime() - deadline >= 0) {
+            if (deadline.hasPassed()) {
                 throw new EngineException(operation + ": timed out");
             }
             if (stallDetector.isStalled(results.get(1).text(0, 0), System.nanoTime())) {
@@ -620,7 +620,7 @@ public final class MysqlEngine extends SqlEngine {
 
     @Override
     public void setRequiredAcks(int expectedAcks, int requiredAcks, Duration timeout) throws EngineException {
-        long deadline = System.nanoTime() + timeout.toNanos();
+        Deadline deadline = Deadline.after(timeout);
         String operation = "setting required acks to " + requiredAcks;
         recordOriginals();
         verifyRequiredAcks(operation, expectedAcks, deadline);
@@ -638,7 +638,7 @@ public final class MysqlEngine extends SqlEngine {
     /** Commits an empty transaction, whose acks cover all earlier ones. It waits for them too, so it gets its own session. */
     @Override
     public void releaseCommits(String replicated, Duration timeout) throws EngineException {
-        long deadline = System.nanoTime() + timeout.toNanos();
+        Deadline deadline = Deadline.after(timeout);
         String operation = "committing an empty transaction";
         ProbeResult probe =
                 parseProbe(commands.run(operation, probeSql(), deadline).get(0));
@@ -657,7 +657,7 @@ public final class MysqlEngine extends SqlEngine {
             session.run(
                     local.process(),
                     "SET gtid_next='" + probe.serverId() + ":" + number + "';BEGIN;COMMIT",
-                    Math.min(deadline, System.nanoTime() + EMPTY_COMMIT_WAIT_NANOS));
+                    deadline.atMost(EMPTY_COMMIT_WAIT));
         } catch (MysqlException e) {
             if (e.kind() != MysqlException.Kind.TIMEOUT) {
                 throw commands.failure(operation, e);
@@ -670,7 +670,7 @@ public final class MysqlEngine extends SqlEngine {
      * thread exits, and that thread polls the replicas' sockets with a timeout of 1 s. Ending one dump thread wakes it,
      * and the replica reconnects immediately. Measured on MySQL 8.0.33: 21 ms instead of 1,000 ms.
      */
-    private void disableSemiSyncOnPrimary(String operation, long deadline) throws EngineException {
+    private void disableSemiSyncOnPrimary(String operation, Deadline deadline) throws EngineException {
         String disable = plugins.translate(DISABLE_SEMI_SYNC);
         try {
             // Also opens the second session, which cannot connect while the statement runs.
@@ -678,7 +678,7 @@ public final class MysqlEngine extends SqlEngine {
                             ReplicaConnectionReader.MYSQL_SEMI_SYNC_DUMP_THREADS, deadline)
                     .get(0);
             try {
-                commands.tryRun(disable, Math.min(deadline, System.nanoTime() + ACK_RECEIVER_EXIT_NANOS));
+                commands.tryRun(disable, deadline.atMost(ACK_RECEIVER_EXIT));
                 return;
             } catch (MysqlException e) {
                 if (e.kind() != MysqlException.Kind.TIMEOUT || dumpThreads.isEmpty()) {
@@ -694,7 +694,7 @@ public final class MysqlEngine extends SqlEngine {
 
     @Override
     void removeOldSource(Duration timeout) throws EngineException {
-        long deadline = System.nanoTime() + timeout.toNanos();
+        Deadline deadline = Deadline.after(timeout);
         String operation = "removing the old source";
         ReplicaStatus status = observer.queryReplication(operation, deadline);
         if (status.source() != null) {
@@ -713,9 +713,9 @@ public final class MysqlEngine extends SqlEngine {
      * locked and waits 60 s for the rest before it stops. Killing the workers rolls the partial transaction back
      * immediately. Only for a server that has applied everything it needs.
      */
-    private void stopReplication(String operation, long deadline) throws EngineException {
+    private void stopReplication(String operation, Deadline deadline) throws EngineException {
         try {
-            commands.tryRunSlow(STOP_REPLICA, Math.min(deadline, System.nanoTime() + STOP_TIMEOUT_NANOS));
+            commands.tryRunSlow(STOP_REPLICA, deadline.atMost(STOP_TIMEOUT));
             return;
         } catch (MysqlException e) {
             if (e.kind() != MysqlException.Kind.TIMEOUT) {
@@ -728,16 +728,12 @@ public final class MysqlEngine extends SqlEngine {
                 server,
                 "SELECT t.PROCESSLIST_ID FROM performance_schema.replication_applier_status_by_worker w"
                         + " JOIN performance_schema.threads t USING (THREAD_ID) WHERE w.CHANNEL_NAME=''",
-                System.nanoTime() + STOP_TIMEOUT_NANOS);
+                Deadline.after(STOP_TIMEOUT));
         int killed = 0;
         if (workers != null) {
             for (int i = 0; i < workers.get(0).size(); i++) {
                 String kill = "KILL " + workers.get(0).text(i, 0);
-                killed += fences.queryOrNull(
-                                        "killing an applier worker",
-                                        server,
-                                        kill,
-                                        System.nanoTime() + STOP_TIMEOUT_NANOS)
+                killed += fences.queryOrNull("killing an applier worker", server, kill, Deadline.after(STOP_TIMEOUT))
                                 == null
                         ? 0
                         : 1;
@@ -759,7 +755,7 @@ public final class MysqlEngine extends SqlEngine {
     }
 
     /** Reads the plugins again: one may have been installed since the last housekeeping round. */
-    private SemiSyncPlugins rereadPlugins(long deadline) throws EngineException {
+    private SemiSyncPlugins rereadPlugins(Deadline deadline) throws EngineException {
         SemiSyncPlugins loaded =
                 SemiSyncPlugins.of(commands.run("checking the semi-sync plugins", SemiSyncPlugins.SQL, deadline)
                         .get(0));
@@ -773,7 +769,7 @@ public final class MysqlEngine extends SqlEngine {
 
     @Override
     void replicateFrom(FollowRequest request, Duration timeout) throws EngineException {
-        long deadline = System.nanoTime() + timeout.toNanos();
+        Deadline deadline = Deadline.after(timeout);
         String operation = "replicating from " + request.source();
         truncator.verify();
         rebuilds.requireCompleteData(operation);
@@ -804,11 +800,11 @@ public final class MysqlEngine extends SqlEngine {
     }
 
     /** The goal may rest on the last report of a primary that has lost its power too, so the source must show that it is writable now. */
-    private boolean canRefetch(FollowRequest request, long deadline) {
+    private boolean canRefetch(FollowRequest request, Deadline deadline) {
         if (!request.sourceHasAll()) {
             return false;
         }
-        long halfDeadline = System.nanoTime() + (deadline - System.nanoTime()) / 2;
+        Deadline halfDeadline = deadline.half();
         try (MysqlConnection source =
                 local.openRemoteSession(request.source(), settings().replication(), halfDeadline)) {
             return source.run("SELECT @@global.read_only OR @@global.offline_mode", halfDeadline)
@@ -829,7 +825,7 @@ public final class MysqlEngine extends SqlEngine {
     }
 
     /** Deletes a relay log that a crash has damaged. The source sends its transactions again. */
-    private void discardRelayLog(ReplicaStatus status, long deadline) throws EngineException {
+    private void discardRelayLog(ReplicaStatus status, Deadline deadline) throws EngineException {
         String operation = "discarding the unreadable relay log";
         commands.run(operation, STOP_REPLICA, deadline);
         if (isReceiving(status)) {
@@ -842,7 +838,7 @@ public final class MysqlEngine extends SqlEngine {
         relayLogDiscarded = true;
     }
 
-    private void startReplication(FollowRequest request, ReplicaStatus status, String operation, long deadline)
+    private void startReplication(FollowRequest request, ReplicaStatus status, String operation, Deadline deadline)
             throws EngineException {
         String semiSyncSql = plugins.replicaLoaded() && !status.matchesAcks(request.sendsAcks())
                 ? plugins.translate("SET GLOBAL rpl_semi_sync_replica_enabled=") + (request.sendsAcks() ? 1 : 0) + ";"
@@ -894,7 +890,7 @@ public final class MysqlEngine extends SqlEngine {
     }
 
     /** True if the channel has its account and TLS options, and retries its source every second. A manually configured channel usually does not. */
-    private boolean hasOptions(String operation, long deadline) throws EngineException {
+    private boolean hasOptions(String operation, Deadline deadline) throws EngineException {
         QueryResult channel =
                 commands.run(operation, CHANNEL_OPTIONS_SQL, deadline).get(0);
         return !channel.isEmpty()
@@ -911,7 +907,7 @@ public final class MysqlEngine extends SqlEngine {
 
     @Override
     ErrantTransactionExporter.@Nullable Selection errantTransactions(
-            String primaryPosition, ProbeResult probe, ReplicaStatus status, long deadline) throws EngineException {
+            String primaryPosition, ProbeResult probe, ReplicaStatus status, Deadline deadline) throws EngineException {
         String operation = "exporting the errant transactions ";
         MysqlGtidSet errant = ((MysqlGtidSet) status.received())
                 .minus(MysqlGtidSet.parse(primaryPosition))
@@ -930,7 +926,7 @@ public final class MysqlEngine extends SqlEngine {
     /** Offline mode rejects the replication account, and the agent's account may not read the logs. */
     @Override
     @Nullable
-    ErrantTransactions runExport(List<Path> logs, long deadline, Export export) throws EngineException {
+    ErrantTransactions runExport(List<Path> logs, Deadline deadline, Export export) throws EngineException {
         if (!ErrantTransactionExporter.needsServer(logs)) {
             return export.run();
         }
@@ -939,12 +935,12 @@ public final class MysqlEngine extends SqlEngine {
             commands.run(operation, READ_ONLY + ";" + ALLOW_READS, deadline);
             return export.run();
         } finally {
-            commands.run(operation, "SET GLOBAL offline_mode=1", System.nanoTime() + QUERY_TIMEOUT_NANOS);
+            commands.run(operation, "SET GLOBAL offline_mode=1", Deadline.after(QUERY_TIMEOUT));
         }
     }
 
     @Override
-    void replaceData(HostPort donor, RebuildOptions options, ProgressListener progress, long deadline)
+    void replaceData(HostPort donor, RebuildOptions options, ProgressListener progress, Deadline deadline)
             throws EngineException {
         new MysqlClone(rebuilds, new CloneReplicationControl(), donor, options, progress, deadline).run();
         truncator.onRebuilt();
@@ -952,7 +948,7 @@ public final class MysqlEngine extends SqlEngine {
 
     private final class CloneReplicationControl implements MysqlClone.ReplicationControl {
         @Override
-        public void stopReplicationIfAny(String operation, long deadline) throws EngineException {
+        public void stopReplicationIfAny(String operation, Deadline deadline) throws EngineException {
             try {
                 stopReplication(operation, deadline);
             } catch (EngineException e) {
@@ -963,7 +959,7 @@ public final class MysqlEngine extends SqlEngine {
         }
 
         @Override
-        public void resetAllChannels(MysqlConnection session, long deadline) throws MysqlException {
+        public void resetAllChannels(MysqlConnection session, Deadline deadline) throws MysqlException {
             MysqlChannels dialect = new MysqlChannels();
             for (UnmanagedChannels.Channel channel : dialect.parseChannels(
                     session.run(dialect.listSql(), deadline).get(0))) {
@@ -982,7 +978,7 @@ public final class MysqlEngine extends SqlEngine {
     }
 
     /** Makes the server read-only, then probes its replication status. */
-    private ReplicaStatus setReadOnly(String operation, long deadline) throws EngineException {
+    private ReplicaStatus setReadOnly(String operation, Deadline deadline) throws EngineException {
         try {
             return observer.updateReplication(commands.tryRun(READ_ONLY + ";" + observer.fullProbeSql(), deadline), 1);
         } catch (MysqlException e) {
@@ -1004,10 +1000,7 @@ public final class MysqlEngine extends SqlEngine {
             return;
         }
         List<QueryResult> offlineMode = fences.queryOrNull(
-                "checking offline_mode",
-                server,
-                "SELECT @@global.offline_mode",
-                System.nanoTime() + DISCONNECT_TIMEOUT_NANOS);
+                "checking offline_mode", server, "SELECT @@global.offline_mode", Deadline.after(DISCONNECT_TIMEOUT));
         if (offlineMode != null && offlineMode.get(0).text(0, 0).equals("1")) {
             throw killForWaitingCommits(server);
         }
@@ -1019,7 +1012,7 @@ public final class MysqlEngine extends SqlEngine {
             ReplicationThreads kept,
             String semiSyncSql,
             String operation,
-            long deadline)
+            Deadline deadline)
             throws EngineException {
         // Set the account too: the agents' connectivity checks have tested the login with the configured one.
         String changeSourceSql = "CHANGE REPLICATION SOURCE TO SOURCE_HOST=" + SqlLiterals.quote(source.host())

@@ -1,11 +1,13 @@
 package org.haarbiter.agent.engine.mysql;
 
+import java.time.Duration;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.mysql.client.LocalServer;
 import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.common.os.DaemonThreads;
+import org.haarbiter.common.time.Deadline;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -16,7 +18,7 @@ final class ServerStarter implements AutoCloseable {
     /** Longer than the 5 s after which systemd restarts MariaDB. */
     private static final long SUPERVISOR_GRACE_SECONDS = 10;
 
-    private static final long COMMAND_TIMEOUT_NANOS = TimeUnit.HOURS.toNanos(1);
+    private static final Duration COMMAND_TIMEOUT = Duration.ofHours(1);
 
     private final LocalServer local;
     private final CountDownLatch closed = new CountDownLatch(1);
@@ -41,7 +43,10 @@ final class ServerStarter implements AutoCloseable {
             // A later process that is down has been stopped on purpose, as by a rebuild.
             if (killed.equals(local.monitor().server()) && !local.isRunning()) {
                 LOG.warn("no supervisor has restarted the killed server: running server.start-command");
-                local.settings().rebuild().commands().start(System.nanoTime() + COMMAND_TIMEOUT_NANOS);
+                local.settings()
+                        .rebuild()
+                        .commands()
+                        .start(Deadline.after(COMMAND_TIMEOUT).nanos());
             }
         } catch (EngineException e) {
             LOG.error("cannot start the server, so an operator must: {}", e.getMessage());

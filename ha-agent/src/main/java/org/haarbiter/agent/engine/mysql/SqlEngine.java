@@ -50,6 +50,7 @@ import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.model.report.ConnectivityFailure;
 import org.haarbiter.common.model.report.ResourceUsage;
 import org.haarbiter.common.model.report.ServerState;
+import org.haarbiter.common.time.Deadline;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -70,12 +71,12 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
 
     private static final Logger LOG = LoggerFactory.getLogger(SqlEngine.class);
 
-    private static final long KILL_QUERY_TIMEOUT_NANOS = 100_000_000;
+    private static final Duration KILL_QUERY_TIMEOUT = Duration.ofMillis(100);
 
     /** How long the external channel may delay a fence: long enough to send the statement that stops it. */
-    private static final long CHANNEL_STOP_SEND_NANOS = 2_000_000;
+    private static final Duration CHANNEL_STOP_SEND = Duration.ofMillis(2);
 
-    private static final long CHANNEL_STOP_WAIT_NANOS = 100_000_000;
+    private static final Duration CHANNEL_STOP_WAIT = Duration.ofMillis(100);
 
     final LocalServer local;
     final CommandRunner commands;
@@ -153,8 +154,8 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
         }
 
         @Override
-        public Observation onResponse(ProbeResult probe, long deadlineNanos) {
-            return observer.observeRunning(probe, deadlineNanos);
+        public Observation onResponse(ProbeResult probe, Deadline deadline) {
+            return observer.observeRunning(probe, deadline);
         }
 
         @Override
@@ -180,10 +181,10 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
      * @param status the server's replication state, just probed
      */
     abstract ErrantTransactionExporter.@Nullable Selection errantTransactions(
-            String primaryPosition, ProbeResult probe, ReplicaStatus status, long deadlineNanos) throws EngineException;
+            String primaryPosition, ProbeResult probe, ReplicaStatus status, Deadline deadline) throws EngineException;
 
     /** Does the work of {@link #rebuild}, one call at a time. Writes the marker before it destroys anything, and removes the marker last. */
-    abstract void replaceData(HostPort donor, RebuildOptions options, ProgressListener progress, long deadlineNanos)
+    abstract void replaceData(HostPort donor, RebuildOptions options, ProgressListener progress, Deadline deadline)
             throws EngineException;
 
     /** Implements {@link #promote}, which has already recorded that the server may be writable. */
@@ -331,7 +332,8 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
 
     @Override
     public final Observation observe(Duration timeout) {
-        Observation observation = local.monitor().observe(System.nanoTime() + timeout.toNanos());
+        Observation observation =
+                local.monitor().observe(Deadline.after(timeout).nanos());
         housekeeper.setResponsive(
                 (observation.state() == ServerState.RUNNING || observation.state() == ServerState.REJECTING)
                         && serverProbe.isVersionSupported());
@@ -392,7 +394,7 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
 
     @Override
     public final void finishPromotion(Duration timeout) throws EngineException {
-        long deadline = System.nanoTime() + timeout.toNanos();
+        Deadline deadline = Deadline.after(timeout);
         originals.onChannelRemoved();
         removeOldSource(timeout);
         if (externalChannel.isConfigured()) {
@@ -403,9 +405,9 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
     }
 
     @Override
-    public final void reconcileExternalChannel(ServerProcess server, long deadlineNanos) throws MysqlException {
+    public final void reconcileExternalChannel(ServerProcess server, Deadline deadline) throws MysqlException {
         if (local.isAdopted()) {
-            externalChannel.reconcile(server, observer.hasSource(), deadlineNanos);
+            externalChannel.reconcile(server, observer.hasSource(), deadline);
         } else {
             // A released replica may be the primary when its group is adopted again, which needs no promotion.
             externalChannel.resume();
@@ -415,19 +417,19 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
     @Override
     public final void fence(Duration timeout, GracePeriod gracePeriod) throws EngineException {
         // First, while the replicas can still acknowledge the applier's last commits.
-        boolean stopped = trySuspendExternalChannel(CHANNEL_STOP_SEND_NANOS);
+        boolean stopped = trySuspendExternalChannel(CHANNEL_STOP_SEND);
         fenceClients(timeout, gracePeriod);
-        if (!stopped && !trySuspendExternalChannel(CHANNEL_STOP_WAIT_NANOS)) {
+        if (!stopped && !trySuspendExternalChannel(CHANNEL_STOP_WAIT)) {
             LOG.warn("clients are fenced, but the external channel has not stopped yet");
             housekeeper.wakeUp();
         }
     }
 
-    private boolean trySuspendExternalChannel(long timeoutNanos) {
+    private boolean trySuspendExternalChannel(Duration timeout) {
         ServerProcess server = local.monitor().server();
         try {
             if (server != null && server.exitReason() == null) {
-                externalChannel.suspend(server, System.nanoTime() + timeoutNanos);
+                externalChannel.suspend(server, Deadline.after(timeout));
             }
             return true;
         } catch (MysqlException e) {
@@ -438,7 +440,7 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
 
     @Override
     public final @Nullable Observation seal(Duration timeout) throws EngineException {
-        long deadline = System.nanoTime() + timeout.toNanos();
+        Deadline deadline = Deadline.after(timeout);
         if (serverProbe.isVersionSupported()) {
             prepareRelayLog(local.process(), deadline);
         }
@@ -457,7 +459,7 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
      *
      * @return false if neither a flush nor the applier can achieve that. The seal must still succeed, because a rebuild needs it
      */
-    private boolean flushUnapplied(@Nullable Observation sealed, long deadline) throws EngineException {
+    private boolean flushUnapplied(@Nullable Observation sealed, Deadline deadline) throws EngineException {
         ReplicationProtocol protocol = capabilities().protocol();
         boolean applied;
         if (sealed != null) {
@@ -484,7 +486,7 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
     }
 
     /** Call before a statement that reads the relay log or starts replication. */
-    private void prepareRelayLog(ServerProcess server, long deadline) throws EngineException {
+    private void prepareRelayLog(ServerProcess server, Deadline deadline) throws EngineException {
         if (!relayLog.isAttachedTo(server.instance())) {
             // No probe has read the status of this process, as at the connection limit.
             List<QueryResult> results =
@@ -499,7 +501,7 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
         serverProbe.requireSupportedVersion("replicating from " + request.source());
         observer.onAcksRequested(request.sendsAcks());
         recordOriginals();
-        long deadline = System.nanoTime() + timeout.toNanos();
+        Deadline deadline = Deadline.after(timeout);
         prepareRelayLog(local.process(), deadline);
         removeExternalChannel(deadline);
         if (!local.shutdownLock().tryLock()) {
@@ -507,13 +509,13 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
                     + ": the server is being restarted, or its accounts are being changed");
         }
         try {
-            replicateFrom(request, Duration.ofNanos(deadline - System.nanoTime()));
+            replicateFrom(request, deadline.remaining());
         } finally {
             local.shutdownLock().unlock();
         }
     }
 
-    private boolean removeExternalChannel(long deadline) throws EngineException {
+    private boolean removeExternalChannel(Deadline deadline) throws EngineException {
         try {
             return externalChannel.isConfigured() && externalChannel.remove(local.process(), deadline);
         } catch (MysqlException e) {
@@ -525,7 +527,7 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
     public final @Nullable Observation drain(Duration timeout) throws EngineException {
         rebuilds.requireCompleteData("draining writes");
         recordOriginals();
-        long deadline = System.nanoTime() + timeout.toNanos();
+        Deadline deadline = Deadline.after(timeout);
         boolean drained = false;
         try {
             // First, so that the position is final and clients do not wait for the stop.
@@ -555,7 +557,7 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
      * would add scheduling delay for the server's and the agent's threads.
      */
     @Nullable
-    Observation drainWrites(ServerProcess server, long deadline) throws EngineException {
+    Observation drainWrites(ServerProcess server, Deadline deadline) throws EngineException {
         String operation = "draining writes for a switchover";
         try {
             return observer.toObservation(
@@ -578,10 +580,10 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
                         "killing the blocked statement",
                         server,
                         "KILL QUERY " + commands.connection().connectionId(),
-                        System.nanoTime() + KILL_QUERY_TIMEOUT_NANOS);
+                        Deadline.after(KILL_QUERY_TIMEOUT));
             }
             // The session's lock_wait_timeout is 1 s.
-            long recoveryDeadline = System.nanoTime() + 1_500_000_000L;
+            Deadline recoveryDeadline = Deadline.after(Duration.ofMillis(1_500));
             // A server that was already read-only must stay so. After a reconnect the variable is unset, with the same
             // effect.
             if (commands.run(operation, "SELECT @was_writable", recoveryDeadline)
@@ -602,7 +604,7 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
     }
 
     /** Throws unless commits wait for the expected number of acks. */
-    final void verifyRequiredAcks(String operation, int expectedAcks, long deadline) throws EngineException {
+    final void verifyRequiredAcks(String operation, int expectedAcks, Deadline deadline) throws EngineException {
         int actualAcks =
                 observer.queryReplication(operation, deadline).semiSync().requiredAcks();
         if (actualAcks != expectedAcks) {
@@ -627,7 +629,7 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
         }
         try {
             return writeResolver.disconnectApplications(
-                    commands.connection(), local.process(), System.nanoTime() + timeout.toNanos());
+                    commands.connection(), local.process(), Deadline.after(timeout));
         } catch (MysqlException e) {
             throw commands.failure("disconnecting the clients of a former primary", e);
         }
@@ -642,7 +644,7 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
     public final @Nullable ErrantTransactions exportErrantTransactions(
             String primaryPosition, Path directory, Duration timeout) throws EngineException {
         String operation = "exporting the errant transactions";
-        long deadline = System.nanoTime() + timeout.toNanos();
+        Deadline deadline = Deadline.after(timeout);
         rebuilds.requireDataAllowingLogReset(operation);
         List<QueryResult> results = commands.run(
                 operation, observer.fullProbeSql() + ";SELECT @@global.log_bin_basename; SHOW BINARY LOGS", deadline);
@@ -684,7 +686,7 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
 
     /** Runs an export from these logs of the fenced server, which may have to log in as a replica. */
     @Nullable
-    ErrantTransactions runExport(List<Path> logs, long deadline, Export export) throws EngineException {
+    ErrantTransactions runExport(List<Path> logs, Deadline deadline, Export export) throws EngineException {
         return export.run();
     }
 

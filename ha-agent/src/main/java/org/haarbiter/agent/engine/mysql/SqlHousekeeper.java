@@ -1,5 +1,6 @@
 package org.haarbiter.agent.engine.mysql;
 
+import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -14,6 +15,7 @@ import org.haarbiter.agent.engine.mysql.replication.UnmanagedChannels;
 import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.os.DaemonThreads;
+import org.haarbiter.common.time.Deadline;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -22,8 +24,8 @@ final class SqlHousekeeper {
     private static final Logger LOG = LoggerFactory.getLogger(SqlHousekeeper.class);
 
     private static final long HOUSEKEEPING_INTERVAL_NANOS = 5_000_000_000L;
-    private static final long KEEPALIVE_TIMEOUT_NANOS = 50_000_000;
-    private static final long SLOW_CHECK_INTERVAL_NANOS = 60_000_000_000L;
+    private static final Duration KEEPALIVE_TIMEOUT = Duration.ofMillis(50);
+    private static final Duration SLOW_CHECK_INTERVAL = Duration.ofSeconds(60);
 
     private final LocalServer local;
     private final Tasks tasks;
@@ -43,10 +45,10 @@ final class SqlHousekeeper {
          * Makes sure that replicas can log in without delay once this server is promoted. Called at the start of each process and every few
          * seconds.
          */
-        default void warmLoginCache(long deadlineNanos) {}
+        default void warmLoginCache(Deadline deadline) {}
 
         /** Starts or deletes the channel that moves with the primary. Called every few seconds. */
-        void reconcileExternalChannel(ServerProcess server, long deadlineNanos) throws MysqlException;
+        void reconcileExternalChannel(ServerProcess server, Deadline deadline) throws MysqlException;
 
         /** Writes what the state directory lacks, such as the original settings of an adopted server. */
         void storeState();
@@ -55,7 +57,7 @@ final class SqlHousekeeper {
         void maintainCertificate(boolean serverResponds);
 
         /** Queries metadata that seldom changes. Called every few seconds. */
-        void refreshMetadata(ReconnectingMysqlConnection connection, ServerProcess server, long deadlineNanos)
+        void refreshMetadata(ReconnectingMysqlConnection connection, ServerProcess server, Deadline deadline)
                 throws MysqlException;
     }
 
@@ -123,7 +125,7 @@ final class SqlHousekeeper {
 
     private void runHousekeeping() {
         String warmedInstance = "";
-        long nextCheckNanos = System.nanoTime();
+        Deadline nextCheck = Deadline.now();
         HostPort lastSource = null;
         boolean wasPrimary = false;
         while (!closed) {
@@ -134,12 +136,12 @@ final class SqlHousekeeper {
             if (server != null && responsive && server.exitReason() == null) {
                 tasks.storeState();
                 boolean newProcess = !warmedInstance.equals(server.instance());
-                long timeoutNanos = newProcess ? 20 * KEEPALIVE_TIMEOUT_NANOS : KEEPALIVE_TIMEOUT_NANOS;
+                Duration timeout = newProcess ? KEEPALIVE_TIMEOUT.multipliedBy(20) : KEEPALIVE_TIMEOUT;
                 try {
                     for (ReconnectingMysqlConnection connection : standbyConnections) {
-                        connection.keepAlive(server, System.nanoTime() + timeoutNanos);
+                        connection.keepAlive(server, Deadline.after(timeout));
                     }
-                    tasks.warmLoginCache(System.nanoTime() + ConfigChecker.SLOW_CHECK_TIMEOUT_NANOS);
+                    tasks.warmLoginCache(Deadline.after(ConfigChecker.SLOW_CHECK_TIMEOUT));
                     refreshServerState(server);
                     if (newProcess) {
                         warmUp();
@@ -159,9 +161,9 @@ final class SqlHousekeeper {
                             || sourceChanged
                             || becamePrimary
                             || configChecker.isIncomplete()
-                            || System.nanoTime() - nextCheckNanos >= 0) {
+                            || nextCheck.hasPassed()) {
                         configChecker.runSlowChecks(server);
-                        nextCheckNanos = System.nanoTime() + SLOW_CHECK_INTERVAL_NANOS;
+                        nextCheck = Deadline.after(SLOW_CHECK_INTERVAL);
                     }
                 } catch (MysqlException e) {
                     LOG.debug("keeping sessions open", e);
@@ -176,7 +178,7 @@ final class SqlHousekeeper {
     }
 
     private void refreshServerState(ServerProcess server) throws MysqlException {
-        long deadline = System.nanoTime() + ConfigChecker.SLOW_CHECK_TIMEOUT_NANOS;
+        Deadline deadline = Deadline.after(ConfigChecker.SLOW_CHECK_TIMEOUT);
         try {
             if (!rebuilds.isRebuilding()) {
                 tasks.reconcileExternalChannel(server, deadline);

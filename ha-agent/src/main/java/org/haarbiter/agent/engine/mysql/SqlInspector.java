@@ -35,6 +35,7 @@ import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.settings.Credentials;
+import org.haarbiter.common.time.Deadline;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -191,7 +192,7 @@ public record SqlInspector(Credentials account, @Nullable Path ca, boolean maria
                 : SourceTlsVerifier.of(new ReplicationTls(ReplicationTls.Mode.VERIFIED, ca.toString()), mariadb);
     }
 
-    private long deadline() {
-        return System.nanoTime() + timeout.toNanos();
+    private Deadline deadline() {
+        return Deadline.after(timeout);
     }
 }

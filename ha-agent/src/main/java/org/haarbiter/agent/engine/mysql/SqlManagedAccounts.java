@@ -22,6 +22,7 @@ import org.haarbiter.agent.engine.mysql.client.SqlDialect;
 import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
 import org.haarbiter.agent.engine.mysql.replication.ReplicaStatus;
 import org.haarbiter.common.settings.Credentials;
+import org.haarbiter.common.time.Deadline;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -29,7 +30,7 @@ import org.slf4j.LoggerFactory;
 /** The managed replication accounts of a MySQL or MariaDB server. Each member changes its own, without the binary log. */
 final class SqlManagedAccounts implements ManagedAccounts {
     private static final Logger LOG = LoggerFactory.getLogger(SqlManagedAccounts.class);
-    private static final long TIMEOUT_NANOS = 5_000_000_000L;
+    private static final Duration TIMEOUT = Duration.ofSeconds(5);
     /** The sessions that use {@code BACKUP_ADMIN}. One that holds the backup lock blocks account changes, even as a dump thread. */
     private static final String BACKUP_SESSIONS_SQL = "SELECT PROCESSLIST_ID AS ID, PROCESSLIST_USER AS USER FROM"
             + " performance_schema.threads WHERE PROCESSLIST_COMMAND='clone' OR THREAD_ID IN (SELECT OWNER_THREAD_ID FROM"
@@ -43,7 +44,7 @@ final class SqlManagedAccounts implements ManagedAccounts {
     private @Nullable String repairedHash;
 
     private interface Task<T> {
-        T run(MysqlConnection session, long deadline) throws MysqlException;
+        T run(MysqlConnection session, Deadline deadline) throws MysqlException;
     }
 
     SqlManagedAccounts(LocalServer local, SqlObserver observer) {
@@ -97,7 +98,7 @@ final class SqlManagedAccounts implements ManagedAccounts {
     }
 
     /** Null unless the account exists with its privileges. */
-    private static @Nullable String storedHash(MysqlConnection session, Credentials account, long deadline)
+    private static @Nullable String storedHash(MysqlConnection session, Credentials account, Deadline deadline)
             throws MysqlException {
         QueryResult existing = session.run(
                         "SELECT u.authentication_string FROM mysql.user u JOIN mysql.procs_priv p ON p.User=u.User WHERE"
@@ -108,7 +109,7 @@ final class SqlManagedAccounts implements ManagedAccounts {
     }
 
     /** MySQL salts its hashes. On MariaDB a local login would often match the anonymous account of the installation. */
-    private boolean hasOtherPassword(Credentials account, String storedHash, long deadline) {
+    private boolean hasOtherPassword(Credentials account, String storedHash, Deadline deadline) {
         if (!mysql) {
             return !storedHash.equalsIgnoreCase(nativeHash(account.password()));
         }
@@ -158,7 +159,8 @@ final class SqlManagedAccounts implements ManagedAccounts {
     }
 
     private List<String> replacedUsers(
-            MysqlConnection session, String tableAndCondition, long generation, long deadline) throws MysqlException {
+            MysqlConnection session, String tableAndCondition, long generation, Deadline deadline)
+            throws MysqlException {
         QueryResult users = session.run("SELECT User FROM " + tableAndCondition + " AND Host='%'", deadline)
                 .get(0);
         return IntStream.range(0, users.size())
@@ -168,12 +170,12 @@ final class SqlManagedAccounts implements ManagedAccounts {
     }
 
     /** Closes the blocking sessions while the change waits. Before it, they could reconnect and take the lock again. */
-    private void change(MysqlConnection session, List<String> statements, long closeBelow, long deadline)
+    private void change(MysqlConnection session, List<String> statements, long closeBelow, Deadline deadline)
             throws MysqlException {
         local.socketAccount().run(statements, () -> closeBackupSessions(session, closeBelow, deadline), deadline);
     }
 
-    private void closeBackupSessions(MysqlConnection session, long belowGeneration, long deadline)
+    private void closeBackupSessions(MysqlConnection session, long belowGeneration, Deadline deadline)
             throws MysqlException {
         if (mysql) {
             closeSessions(session, BACKUP_SESSIONS_SQL, belowGeneration, deadline);
@@ -184,7 +186,7 @@ final class SqlManagedAccounts implements ManagedAccounts {
         return account().generationOf(account().newest().user());
     }
 
-    private void closeSessions(MysqlConnection session, String sessionsSql, long generation, long deadline)
+    private void closeSessions(MysqlConnection session, String sessionsSql, long generation, Deadline deadline)
             throws MysqlException {
         QueryResult sessions = session.run(sessionsSql, deadline).get(0);
         for (int i = 0; i < sessions.size(); i++) {
@@ -235,7 +237,7 @@ final class SqlManagedAccounts implements ManagedAccounts {
     }
 
     private <T> T withSession(String operation, Task<T> task) throws EngineException {
-        long deadline = System.nanoTime() + TIMEOUT_NANOS;
+        Deadline deadline = Deadline.after(TIMEOUT);
         try (MysqlConnection session = local.openSession(deadline)) {
             return task.run(session, deadline);
         } catch (MysqlException e) {

@@ -51,6 +51,7 @@ import org.haarbiter.common.model.report.ResourceUsage;
 import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.common.model.report.ServerStatus;
 import org.haarbiter.common.model.report.StateCause;
+import org.haarbiter.common.time.Deadline;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -177,7 +178,7 @@ final class SqlObserver implements AutoCloseable {
      * Queries the replication status of a server that has responded to the probe, and applies the workarounds for
      * stalls.
      */
-    Observation observeRunning(ProbeResult probe, long deadline) {
+    Observation observeRunning(ProbeResult probe, Deadline deadline) {
         ServerProcess server = Objects.requireNonNull(monitor.server());
         List<Problem> problems = new ArrayList<>();
         String agentRejection = null;
@@ -349,7 +350,7 @@ final class SqlObserver implements AutoCloseable {
                 !probe.writable() && status.semiSync().waitingCommits() > 0 ? 1 : 0);
     }
 
-    private void verifyLog(ServerProcess server, boolean writable, long deadline) throws MysqlException {
+    private void verifyLog(ServerProcess server, boolean writable, Deadline deadline) throws MysqlException {
         String sql = queries.verifyLogSql();
         try {
             if (sql != null && !logClosed) {
@@ -436,7 +437,7 @@ final class SqlObserver implements AutoCloseable {
     }
 
     /** Queries the current replication status for a command. */
-    ReplicaStatus queryReplication(String operation, long deadline) throws EngineException {
+    ReplicaStatus queryReplication(String operation, Deadline deadline) throws EngineException {
         return updateReplication(commands.run(operation, fullProbeSql(), deadline), 0);
     }
 

@@ -3,6 +3,7 @@ package org.haarbiter.agent.engine.mysql;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.nio.file.NoSuchFileException;
+import java.time.Duration;
 import java.util.Objects;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.Observation;
@@ -22,6 +23,7 @@ import org.haarbiter.agent.process.WatchedProcess;
 import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.common.model.report.ServerStatus;
 import org.haarbiter.common.model.text.ErrorText;
+import org.haarbiter.common.time.Deadline;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -30,7 +32,7 @@ import org.slf4j.LoggerFactory;
 final class SqlProbe implements ServerProbe<ServerProcess> {
     private static final Logger LOG = LoggerFactory.getLogger(SqlProbe.class);
 
-    private static final long SCAN_INTERVAL_NANOS = 50_000_000;
+    private static final Duration SCAN_INTERVAL = Duration.ofMillis(50);
     private static final long EXPECTED_STALL_MILLIS = 1_500;
 
     /** The only query that a server of an unsupported version gets. */
@@ -43,7 +45,7 @@ final class SqlProbe implements ServerProbe<ServerProcess> {
     private final ServerMonitor<ServerProcess> monitor;
 
     private @Nullable MysqlConnection session;
-    private long nextScanNanos = System.nanoTime();
+    private Deadline nextScan = Deadline.now();
 
     /** True once the process behind {@link #session} is known. */
     private boolean identified;
@@ -66,7 +68,7 @@ final class SqlProbe implements ServerProbe<ServerProcess> {
         void onNewProcess();
 
         /** Completes the observation of a server that has responded to the probe. */
-        Observation onResponse(ProbeResult probe, long deadlineNanos);
+        Observation onResponse(ProbeResult probe, Deadline deadline);
 
         /** The milliseconds since the last contact with the source; -1 if there was none. */
         long sourceLastSeenMillis();
@@ -113,6 +115,7 @@ final class SqlProbe implements ServerProbe<ServerProcess> {
 
     @Override
     public void connect(long deadlineNanos) throws ProbeException {
+        Deadline deadline = Deadline.atNanos(deadlineNanos);
         MysqlConnection current = session;
         if (current == null) {
             current = openSocket();
@@ -120,10 +123,10 @@ final class SqlProbe implements ServerProbe<ServerProcess> {
             identified = identifyBySocket(current);
         }
         if (!current.isReady()) {
-            login(current, deadlineNanos);
+            login(current, deadline);
         }
         if (!identified) {
-            identifyByPidFile(current, deadlineNanos);
+            identifyByPidFile(current, deadline);
             identified = true;
         }
         starting = false;
@@ -153,11 +156,11 @@ final class SqlProbe implements ServerProbe<ServerProcess> {
     /** Finds a server that is not yet listening by its data directory, so that it can be fenced. */
     private void findStartingServer() {
         ServerProcess current = monitor.server();
-        if ((current != null && current.pollExit() == null) || System.nanoTime() - nextScanNanos < 0) {
+        if ((current != null && current.pollExit() == null) || !nextScan.hasPassed()) {
             return;
         }
         local.exitHandler().recheck();
-        nextScanNanos = System.nanoTime() + SCAN_INTERVAL_NANOS;
+        nextScan = Deadline.after(SCAN_INTERVAL);
         try {
             int pid = local.locator().findByDataDirectory();
             if (pid > 0) {
@@ -201,9 +204,9 @@ final class SqlProbe implements ServerProbe<ServerProcess> {
         }
     }
 
-    private void identifyByPidFile(MysqlConnection connection, long deadlineNanos) throws ProbeException {
+    private void identifyByPidFile(MysqlConnection connection, Deadline deadline) throws ProbeException {
         try {
-            attachByPid(local.pidOf(connection, deadlineNanos)).markIndirect(null);
+            attachByPid(local.pidOf(connection, deadline)).markIndirect(null);
         } catch (MysqlException e) {
             throw toProbeException(e);
         } catch (IOException e) {
@@ -248,9 +251,9 @@ final class SqlProbe implements ServerProbe<ServerProcess> {
                 : toProbeException(e);
     }
 
-    private void login(MysqlConnection connection, long deadlineNanos) throws ProbeException {
+    private void login(MysqlConnection connection, Deadline deadline) throws ProbeException {
         try {
-            connection.login(deadlineNanos);
+            connection.login(deadline);
             if (SqlDialect.ofVersion(connection.serverVersion()) != local.dialect()) {
                 throw MysqlException.rejected(
                         0,
@@ -290,8 +293,9 @@ final class SqlProbe implements ServerProbe<ServerProcess> {
 
     @Override
     public void awaitResponse(long deadlineNanos) throws ProbeException {
+        Deadline deadline = Deadline.atNanos(deadlineNanos);
         try {
-            Objects.requireNonNull(session).await(deadlineNanos);
+            Objects.requireNonNull(session).await(deadline);
         } catch (MysqlException e) {
             throw toProbeException(e);
         }
@@ -299,10 +303,10 @@ final class SqlProbe implements ServerProbe<ServerProcess> {
 
     @Override
     public Observation read(long deadlineNanos) throws ProbeException {
+        Deadline deadline = Deadline.atNanos(deadlineNanos);
         ProbeResult probe;
         try {
-            QueryResult rows =
-                    Objects.requireNonNull(session).await(deadlineNanos).get(0);
+            QueryResult rows = Objects.requireNonNull(session).await(deadline).get(0);
             if (versionRejection != null) {
                 return unsupportedServer(rows, versionRejection);
             }
@@ -312,7 +316,7 @@ final class SqlProbe implements ServerProbe<ServerProcess> {
         }
         threadPool = !probe.threadHandling().equals("one-thread-per-connection");
         monitor.recordWritable(probe.writable());
-        return probeListener.onResponse(probe, deadlineNanos);
+        return probeListener.onResponse(probe, deadline);
     }
 
     private Observation unsupportedServer(QueryResult rows, String reason) {

@@ -10,6 +10,7 @@ import org.haarbiter.agent.engine.mysql.replication.ReplicaStatus;
 import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.position.Position;
+import org.haarbiter.common.time.Deadline;
 import org.jspecify.annotations.Nullable;
 
 /** An engine's status queries, and the interpretation of their results. The probe thread and commands call it concurrently. */
@@ -25,7 +26,7 @@ interface StatusQueries {
     ReplicaStatus parseReplication(List<QueryResult> results, Position applied);
 
     /** Reads the properties of a new server process that do not change while it runs. */
-    void onAttach(ReconnectingMysqlConnection connection, ServerProcess server, long deadlineNanos)
+    void onAttach(ReconnectingMysqlConnection connection, ServerProcess server, Deadline deadline)
             throws MysqlException;
 
     /**

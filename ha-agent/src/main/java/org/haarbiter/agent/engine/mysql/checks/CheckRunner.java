@@ -2,16 +2,17 @@ package org.haarbiter.agent.engine.mysql.checks;
 
 import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
+import org.haarbiter.common.time.Deadline;
 
 /** Runs configuration checks so that a failing check hides no other. Confined to one thread. */
 public interface CheckRunner {
 
     /**
-     * One check: queries the server before the deadline ({@link System#nanoTime}) and adds the problems that it finds.
+     * One check: queries the server before the deadline and adds the problems that it finds.
      */
     @FunctionalInterface
     interface Check {
-        void run(MysqlConnection session, long deadline, ProblemCollector found) throws MysqlException;
+        void run(MysqlConnection session, Deadline deadline, ProblemCollector found) throws MysqlException;
     }
 
     /** As {@link #runAdvisory}, for a check that can find a promotion blocker. Its failure is a promotion blocker too. */

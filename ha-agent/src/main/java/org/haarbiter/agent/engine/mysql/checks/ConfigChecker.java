@@ -1,5 +1,6 @@
 package org.haarbiter.agent.engine.mysql.checks;
 
+import java.time.Duration;
 import java.util.Objects;
 import java.util.Set;
 import org.haarbiter.agent.engine.disk.SecondaryDiskMonitor;
@@ -27,8 +28,8 @@ public final class ConfigChecker implements AutoCloseable {
     private static final Set<Integer> PRIVILEGE_ERRORS =
             Set.of(1044, 1142, 1143, 1370, MysqlException.MISSING_PRIVILEGE);
 
-    private static final long FREQUENT_CHECK_TIMEOUT_NANOS = 1_000_000_000;
-    public static final long SLOW_CHECK_TIMEOUT_NANOS = 5_000_000_000L;
+    private static final Duration FREQUENT_CHECK_TIMEOUT = Duration.ofSeconds(1);
+    public static final Duration SLOW_CHECK_TIMEOUT = Duration.ofSeconds(5);
 
     private final LocalServer local;
     private final MysqlSettings settings;
@@ -71,8 +72,8 @@ public final class ConfigChecker implements AutoCloseable {
         this.dialect = local.dialect();
         this.engineChecks = engineChecks;
         this.diskMonitor = diskMonitor;
-        this.frequentChecks = new PeriodicCheckRunner(settings, FREQUENT_CHECK_TIMEOUT_NANOS, this::queryFailed);
-        this.slowChecks = new PeriodicCheckRunner(settings, SLOW_CHECK_TIMEOUT_NANOS, this::queryFailed);
+        this.frequentChecks = new PeriodicCheckRunner(settings, FREQUENT_CHECK_TIMEOUT, this::queryFailed);
+        this.slowChecks = new PeriodicCheckRunner(settings, SLOW_CHECK_TIMEOUT, this::queryFailed);
     }
 
     public @Nullable Problem loginProblem() {

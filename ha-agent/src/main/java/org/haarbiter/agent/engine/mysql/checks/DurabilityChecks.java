@@ -10,6 +10,7 @@ import org.haarbiter.agent.engine.mysql.client.SqlDialect;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerChange.Method;
+import org.haarbiter.common.time.Deadline;
 
 /** Reports the server settings that can lose acknowledged writes, or that let a restarted server accept writes. */
 final class DurabilityChecks {
@@ -20,7 +21,7 @@ final class DurabilityChecks {
      *
      * @param configInstalled true if the agent has installed the settings that matter only at the next start
      */
-    static List<Problem> run(SqlDialect dialect, boolean configInstalled, MysqlConnection session, long deadline)
+    static List<Problem> run(SqlDialect dialect, boolean configInstalled, MysqlConnection session, Deadline deadline)
             throws MysqlException {
         List<RequiredSetting> settings = RequiredSetting.of(dialect).stream()
                 .filter(setting -> setting.durability() && !(configInstalled && setting.method() == Method.CONFIG_FILE))
@@ -42,7 +43,7 @@ final class DurabilityChecks {
         return problems;
     }
 
-    private static List<Problem> checkMysql(boolean configInstalled, MysqlConnection session, long deadline)
+    private static List<Problem> checkMysql(boolean configInstalled, MysqlConnection session, Deadline deadline)
             throws MysqlException {
         List<QueryResult> results = session.run(
                 "SELECT VARIABLE_NAME, VARIABLE_VALUE FROM performance_schema.persisted_variables WHERE"
@@ -70,7 +71,7 @@ final class DurabilityChecks {
         return problems;
     }
 
-    private static List<Problem> checkMariadb(boolean configInstalled, MysqlConnection session, long deadline)
+    private static List<Problem> checkMariadb(boolean configInstalled, MysqlConnection session, Deadline deadline)
             throws MysqlException {
         List<QueryResult> results = session.run(
                 "SELECT VARIABLE_NAME, GLOBAL_VALUE_ORIGIN FROM information_schema.SYSTEM_VARIABLES WHERE"

@@ -11,6 +11,7 @@ import org.haarbiter.agent.engine.mysql.client.SqlAccounts;
 import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.time.Deadline;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -45,7 +46,7 @@ public final class EventScheduler {
      * Enables the events that ran on the previous primary, if events are managed. An event that cannot be enabled is skipped,
      * and {@link #checkEvents} reports it.
      */
-    public static void enable(CommandRunner commands, RunningEvents running, long deadline) throws EngineException {
+    public static void enable(CommandRunner commands, RunningEvents running, Deadline deadline) throws EngineException {
         if (!running.isManaged()) {
             return;
         }
@@ -72,7 +73,7 @@ public final class EventScheduler {
      * @return false if the server has rejected that, so that the scheduler must stay off; a problem is then added
      */
     public static boolean disableDormant(
-            MysqlConnection session, RunningEvents running, long deadline, ProblemCollector found)
+            MysqlConnection session, RunningEvents running, Deadline deadline, ProblemCollector found)
             throws MysqlException {
         if (!running.schedulerRuns()) {
             return true;
@@ -114,7 +115,7 @@ public final class EventScheduler {
      * @param running null if no agent manages the events
      */
     public static void checkEvents(
-            MysqlConnection session, @Nullable RunningEvents running, long deadline, ProblemCollector found)
+            MysqlConnection session, @Nullable RunningEvents running, Deadline deadline, ProblemCollector found)
             throws MysqlException {
         List<QueryResult> results;
         try {

@@ -8,6 +8,7 @@ import org.haarbiter.agent.engine.mysql.client.SqlDialect;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerVersion;
+import org.haarbiter.common.time.Deadline;
 
 /**
  * Finds the settings that make a MariaDB server ineligible as a primary, or that would leave its replicas with
@@ -53,7 +54,8 @@ public final class MariadbEligibilityChecks {
     }
 
     private static void checkVariables(
-            MysqlConnection session, boolean hasSource, long deadline, ProblemCollector found) throws MysqlException {
+            MysqlConnection session, boolean hasSource, Deadline deadline, ProblemCollector found)
+            throws MysqlException {
         QueryResult variables = session.run(DYNAMIC_VARIABLES_SQL, deadline).get(0);
         boolean primary = MysqlEligibilityChecks.isPrimary(variables);
         String format = variables.variable("binlog_format");
@@ -96,7 +98,7 @@ public final class MariadbEligibilityChecks {
         MysqlEligibilityChecks.checkBinlog(variables, "log_slave_updates", hasSource, found);
     }
 
-    private static void checkChannels(MysqlConnection session, long deadline, ProblemCollector found)
+    private static void checkChannels(MysqlConnection session, Deadline deadline, ProblemCollector found)
             throws MysqlException {
         List<QueryResult> results =
                 session.run("SELECT @@global.gtid_ignore_duplicates;SHOW ALL SLAVES STATUS", deadline);
@@ -141,8 +143,8 @@ public final class MariadbEligibilityChecks {
      * Checks the agent's privileges. Returns whether the agent can turn the event scheduler on and off, and enable
      * events.
      */
-    public static boolean checkPrivileges(MysqlConnection session, String user, long deadline, ProblemCollector found)
-            throws MysqlException {
+    public static boolean checkPrivileges(
+            MysqlConnection session, String user, Deadline deadline, ProblemCollector found) throws MysqlException {
         List<QueryResult> results =
                 session.run(MysqlEligibilityChecks.SCHEDULER_SQL + ";" + Privileges.sql(user), deadline);
         Privileges privileges = new Privileges(results.get(1));

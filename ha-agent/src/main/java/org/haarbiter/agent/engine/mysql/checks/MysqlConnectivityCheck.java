@@ -15,6 +15,7 @@ import org.haarbiter.agent.engine.mysql.client.TcpSessions;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.report.ConfigSnapshot;
 import org.haarbiter.common.model.report.ConnectivityFailure;
+import org.haarbiter.common.time.Deadline;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -46,16 +47,16 @@ final class MysqlConnectivityCheck {
     private final ReplicationTls tls;
     private final HostPort server;
     private final boolean mariadb;
-    private final long deadline;
+    private final Deadline deadline;
     private @Nullable ConfigSnapshot remoteConfig;
 
     MysqlConnectivityCheck(
-            MysqlSettings settings, ReplicationTls tls, HostPort server, boolean mariadb, long deadlineNanos) {
+            MysqlSettings settings, ReplicationTls tls, HostPort server, boolean mariadb, Deadline deadline) {
         this.tls = tls;
         this.settings = settings;
         this.server = server;
         this.mariadb = mariadb;
-        this.deadline = deadlineNanos;
+        this.deadline = deadline;
     }
 
     /**

@@ -10,6 +10,7 @@ import org.haarbiter.agent.engine.mysql.truncation.Zstd;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.Severity;
+import org.haarbiter.common.time.Deadline;
 
 /**
  * Finds the settings that make a MySQL server ineligible as a primary, or that would leave its replicas with incomplete
@@ -72,7 +73,8 @@ public final class MysqlEligibilityChecks {
     }
 
     private static void checkVariables(
-            MysqlConnection session, boolean hasSource, long deadline, ProblemCollector found) throws MysqlException {
+            MysqlConnection session, boolean hasSource, Deadline deadline, ProblemCollector found)
+            throws MysqlException {
         QueryResult variables = session.run(DYNAMIC_VARIABLES_SQL, deadline).get(0);
         boolean primary = isPrimary(variables);
         String format = variables.variable("binlog_format");
@@ -93,7 +95,7 @@ public final class MysqlEligibilityChecks {
         checkBinlog(variables, "log_replica_updates", hasSource, found);
     }
 
-    private static void checkFilters(MysqlConnection session, long deadline, ProblemCollector found)
+    private static void checkFilters(MysqlConnection session, Deadline deadline, ProblemCollector found)
             throws MysqlException {
         QueryResult filters = session.run(FILTERS_SQL, deadline).get(0);
         for (int i = 0; i < filters.size(); i++) {
@@ -106,7 +108,7 @@ public final class MysqlEligibilityChecks {
         }
     }
 
-    private static void checkScheduler(MysqlConnection session, long deadline, ProblemCollector found)
+    private static void checkScheduler(MysqlConnection session, Deadline deadline, ProblemCollector found)
             throws MysqlException {
         List<QueryResult> results = session.run(SCHEDULER_SQL + ";" + EventScheduler.COUNT_ACTIVE_SQL, deadline);
         if (results.get(0).variable("event_scheduler").equals("OFF")) {
@@ -115,7 +117,7 @@ public final class MysqlEligibilityChecks {
     }
 
     /** Reports a binary log in which the agent could not find the unacknowledged transactions. */
-    private static void checkLogEncoding(MysqlConnection session, long deadline, ProblemCollector found)
+    private static void checkLogEncoding(MysqlConnection session, Deadline deadline, ProblemCollector found)
             throws MysqlException {
         QueryResult settings = session.run(
                         "SELECT @@global.binlog_encryption, @@global.binlog_transaction_compression", deadline)
@@ -135,7 +137,7 @@ public final class MysqlEligibilityChecks {
         }
     }
 
-    private static void checkRedoLog(MysqlConnection session, long deadline, ProblemCollector found)
+    private static void checkRedoLog(MysqlConnection session, Deadline deadline, ProblemCollector found)
             throws MysqlException {
         QueryResult status = session.run("SHOW GLOBAL STATUS LIKE 'Innodb_redo_log_enabled'", deadline)
                 .get(0);
@@ -147,8 +149,8 @@ public final class MysqlEligibilityChecks {
         }
     }
 
-    private static void checkOfflineMode(MysqlConnection session, String user, long deadline, ProblemCollector found)
-            throws MysqlException {
+    private static void checkOfflineMode(
+            MysqlConnection session, String user, Deadline deadline, ProblemCollector found) throws MysqlException {
         QueryResult offline = session.run(OFFLINE_SQL, deadline).get(0);
         if (!offline.isEmpty() && !offline.text(0, 0).equals(user)) {
             found.addReadBlocker(Problem.warning(
@@ -159,7 +161,7 @@ public final class MysqlEligibilityChecks {
         }
     }
 
-    private static void checkChannel(MysqlConnection session, long deadline, ProblemCollector found)
+    private static void checkChannel(MysqlConnection session, Deadline deadline, ProblemCollector found)
             throws MysqlException {
         QueryResult channel = session.run(CHANNEL_SQL, deadline).get(0);
         if (channel.isEmpty()) {
@@ -195,7 +197,7 @@ public final class MysqlEligibilityChecks {
         checkStartOptions(checks, "replica_skip_errors", SqlDialect.MYSQL);
     }
 
-    private static void checkPrivileges(MysqlConnection session, String user, long deadline, ProblemCollector found)
+    private static void checkPrivileges(MysqlConnection session, String user, Deadline deadline, ProblemCollector found)
             throws MysqlException {
         List<QueryResult> results = session.run(SCHEDULER_SQL + ";" + Privileges.sql(user), deadline);
         Privileges privileges = new Privileges(results.get(1));
@@ -210,7 +212,7 @@ public final class MysqlEligibilityChecks {
         }
     }
 
-    private static void checkPerformanceSchema(MysqlConnection session, long deadline, ProblemCollector found)
+    private static void checkPerformanceSchema(MysqlConnection session, Deadline deadline, ProblemCollector found)
             throws MysqlException {
         QueryResult variables = session.run(
                         "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('read_only','performance_schema')", deadline)

@@ -1,5 +1,6 @@
 package org.haarbiter.agent.engine.mysql.checks;
 
+import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.function.BiFunction;
@@ -9,6 +10,7 @@ import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
 import org.haarbiter.agent.engine.mysql.client.ReconnectingMysqlConnection;
 import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.time.Deadline;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -21,7 +23,7 @@ final class PeriodicCheckRunner implements CheckRunner, AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(PeriodicCheckRunner.class);
 
     private final MysqlSettings settings;
-    private final long timeoutNanos;
+    private final Duration timeout;
     private final BiFunction<String, MysqlException, Problem> problemFactory;
     private final Map<String, CheckState> states = new LinkedHashMap<>();
     private ReconnectingMysqlConnection connection;
@@ -55,13 +57,13 @@ final class PeriodicCheckRunner implements CheckRunner, AutoCloseable {
     /**
      * Creates a runner with its own session.
      *
-     * @param timeoutNanos the timeout of each check
+     * @param timeout the timeout of each check
      * @param problemFactory creates the problem from a check's subject and its failure
      */
     PeriodicCheckRunner(
-            MysqlSettings settings, long timeoutNanos, BiFunction<String, MysqlException, Problem> problemFactory) {
+            MysqlSettings settings, Duration timeout, BiFunction<String, MysqlException, Problem> problemFactory) {
         this.settings = settings;
-        this.timeoutNanos = timeoutNanos;
+        this.timeout = timeout;
         this.problemFactory = problemFactory;
         this.connection = new ReconnectingMysqlConnection(settings);
     }
@@ -91,13 +93,13 @@ final class PeriodicCheckRunner implements CheckRunner, AutoCloseable {
         if (process == null) {
             throw new IllegalStateException("startRound() must be called before a check");
         }
-        long deadline = System.nanoTime() + timeoutNanos;
+        Deadline deadline = Deadline.after(timeout);
         connection.withSession(process, deadline, MysqlConnection::isReady);
         CheckState state = states.computeIfAbsent(subject, key -> new CheckState());
         state.inCurrentRound = true;
         try {
             if (state.pendingConnection != null) {
-                state.pendingConnection.drainPending(process, System.nanoTime());
+                state.pendingConnection.drainPending(process, Deadline.now());
                 state.closePending();
             }
             state.results = connection.withSession(process, deadline, session -> {

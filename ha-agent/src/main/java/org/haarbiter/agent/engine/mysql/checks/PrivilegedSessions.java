@@ -16,6 +16,7 @@ import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.Severity;
+import org.haarbiter.common.time.Deadline;
 
 /**
  * Reports the programs that can write on a MariaDB server despite {@code read_only}, such as {@code pt-heartbeat} as root. The server does
@@ -91,7 +92,7 @@ public final class PrivilegedSessions {
     }
 
     /** Reports the accounts that are in continuous use, and those that are privileged by a role. {@link AccountChecks} reports direct grants. */
-    public void check(MysqlConnection connection, long deadline, ProblemCollector found) throws MysqlException {
+    public void check(MysqlConnection connection, Deadline deadline, ProblemCollector found) throws MysqlException {
         readUsers(connection, deadline, found);
         QueryResult rows = connection
                 .run(
@@ -123,7 +124,8 @@ public final class PrivilegedSessions {
         }
     }
 
-    private void readUsers(MysqlConnection connection, long deadline, ProblemCollector found) throws MysqlException {
+    private void readUsers(MysqlConnection connection, Deadline deadline, ProblemCollector found)
+            throws MysqlException {
         QueryResult rows;
         try {
             rows = connection.run(ACCOUNTS_SQL, deadline).get(0);

@@ -18,6 +18,7 @@ import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.report.ConfigSnapshot;
+import org.haarbiter.common.time.Deadline;
 
 /**
  * Runs the agent's checks once, over a session from another host. {@link ConfigChecker} and the engines run the same checks periodically.
@@ -119,8 +120,8 @@ public final class RemoteSqlChecks implements CheckRunner {
         ProblemCollector found = new ProblemCollector();
         try {
             // After a timeout, the other checks must not each wait for the same response again.
-            connection.drainPending(System.nanoTime() + 1_000_000);
-            check.run(connection, System.nanoTime() + timeout.toNanos(), found);
+            connection.drainPending(Deadline.after(Duration.ofMillis(1)));
+            check.run(connection, Deadline.after(timeout), found);
         } catch (MysqlException e) {
             if (e.kind() == MysqlException.Kind.CONNECTION_LOST) {
                 throw e;

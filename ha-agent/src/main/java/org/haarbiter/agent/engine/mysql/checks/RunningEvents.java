@@ -5,6 +5,7 @@ import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -20,6 +21,7 @@ import org.haarbiter.agent.engine.mysql.client.SqlDialect;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.common.model.text.ErrorText;
+import org.haarbiter.common.time.Deadline;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -37,7 +39,7 @@ public final class RunningEvents {
     /** The key of the scheduler itself. The keys of events contain a dot. */
     private static final String SCHEDULER = "scheduler";
 
-    private static final long SOURCE_TIMEOUT_NANOS = 2_000_000_000;
+    private static final Duration SOURCE_TIMEOUT = Duration.ofSeconds(2);
 
     private final LocalServer local;
     private final Path file;
@@ -100,7 +102,7 @@ public final class RunningEvents {
     }
 
     /** Reads the events of this server if it is the primary, and otherwise of its source, which may take 2 s beyond the deadline. */
-    void refresh(MysqlConnection session, long deadline) throws MysqlException {
+    void refresh(MysqlConnection session, Deadline deadline) throws MysqlException {
         Observation observation = local.monitor().last();
         if (!isManaged() || observation == null || observation.state() != ServerState.RUNNING) {
             return;
@@ -111,7 +113,7 @@ public final class RunningEvents {
             update(own, false);
         } else if (local.settings().replicationAccount().hasPassword()
                 && (!own.get(1).isEmpty() || !source.equals(askedSource))) {
-            long sourceDeadline = System.nanoTime() + SOURCE_TIMEOUT_NANOS;
+            Deadline sourceDeadline = Deadline.after(SOURCE_TIMEOUT);
             try (MysqlConnection remote =
                     local.openRemoteSession(source, local.settings().replication(), sourceDeadline)) {
                 if (update(

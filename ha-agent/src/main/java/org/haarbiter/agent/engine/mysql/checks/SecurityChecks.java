@@ -24,6 +24,7 @@ import org.haarbiter.common.model.Severity;
 import org.haarbiter.common.model.report.ConnectivityFailure;
 import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.model.text.TextSanitizer;
+import org.haarbiter.common.time.Deadline;
 import org.haarbiter.common.tls.CaCertificates;
 import org.haarbiter.common.tls.CertificateValidity;
 import org.jspecify.annotations.Nullable;
@@ -50,8 +51,8 @@ final class SecurityChecks {
     private SecurityChecks() {}
 
     private static @Nullable Problem checkReportedCertificate(
-            MysqlConnection session, SqlDialect dialect, long deadlineNanos) throws MysqlException {
-        QueryResult status = session.run("SHOW GLOBAL STATUS LIKE 'Ssl_server_not_%'", deadlineNanos)
+            MysqlConnection session, SqlDialect dialect, Deadline deadline) throws MysqlException {
+        QueryResult status = session.run("SHOW GLOBAL STATUS LIKE 'Ssl_server_not_%'", deadline)
                 .get(0);
         String notBefore = status.variable("Ssl_server_not_before");
         String notAfter = status.variable("Ssl_server_not_after");
@@ -79,9 +80,9 @@ final class SecurityChecks {
      * Checks the expiry of MariaDB's certificate by its file. MariaDB reports the expiry only to TLS clients, and the agent uses no TLS
      * on the server's own host.
      */
-    private static @Nullable Problem checkMariadbCertificate(MysqlConnection session, long deadlineNanos)
+    private static @Nullable Problem checkMariadbCertificate(MysqlConnection session, Deadline deadline)
             throws MysqlException {
-        QueryResult paths = session.run("SELECT @@global.datadir, @@global.ssl_cert", deadlineNanos)
+        QueryResult paths = session.run("SELECT @@global.datadir, @@global.ssl_cert", deadline)
                 .get(0);
         if (paths.text(0, 1).isEmpty()) {
             return null;
@@ -107,12 +108,12 @@ final class SecurityChecks {
     }
 
     static List<Problem> run(
-            MysqlSettings settings, ReplicationTls tls, SqlDialect dialect, MysqlConnection session, long deadlineNanos)
+            MysqlSettings settings, ReplicationTls tls, SqlDialect dialect, MysqlConnection session, Deadline deadline)
             throws MysqlException {
         List<Problem> found = new ArrayList<>();
         Problem expiryProblem = dialect == SqlDialect.MARIADB
-                ? checkMariadbCertificate(session, deadlineNanos)
-                : checkReportedCertificate(session, dialect, deadlineNanos);
+                ? checkMariadbCertificate(session, deadline)
+                : checkReportedCertificate(session, dialect, deadline);
         if (expiryProblem != null) {
             found.add(expiryProblem);
         }
@@ -130,7 +131,7 @@ final class SecurityChecks {
         if (settings.rebuild().tls() == null) {
             return found;
         }
-        List<QueryResult> results = session.run(dialect == SqlDialect.MARIADB ? MARIADB_SQL : MYSQL_SQL, deadlineNanos);
+        List<QueryResult> results = session.run(dialect == SqlDialect.MARIADB ? MARIADB_SQL : MYSQL_SQL, deadline);
         if (results.get(0).text(0, 0).isEmpty()) {
             found.add(secureFilePrivUnset(
                     dialect == SqlDialect.MARIADB && settings.rebuild().tls().directory() != null));
@@ -151,7 +152,7 @@ final class SecurityChecks {
                         .equalsIgnoreCase("No")) {
             HostPort source = source(results.get(1), dialect);
             ConnectivityFailure failure = new MysqlConnectivityCheck(
-                            settings, tls, source, dialect == SqlDialect.MARIADB, deadlineNanos)
+                            settings, tls, source, dialect == SqlDialect.MARIADB, deadline)
                     .run(null, false);
             if (failure != null) {
                 // The remedy below would break replication.
@@ -185,10 +186,10 @@ final class SecurityChecks {
     }
 
     /** The checks that need neither files nor an agent's settings. The session must use TLS if the server offers it. */
-    static void runRemotely(SqlDialect dialect, MysqlConnection session, long deadlineNanos, List<Problem> found)
+    static void runRemotely(SqlDialect dialect, MysqlConnection session, Deadline deadline, List<Problem> found)
             throws MysqlException {
-        ProblemCollector.addIfAny(found, checkReportedCertificate(session, dialect, deadlineNanos));
-        if (session.run(dialect == SqlDialect.MARIADB ? MARIADB_SQL : MYSQL_SQL, deadlineNanos)
+        ProblemCollector.addIfAny(found, checkReportedCertificate(session, dialect, deadline));
+        if (session.run(dialect == SqlDialect.MARIADB ? MARIADB_SQL : MYSQL_SQL, deadline)
                 .get(0)
                 .text(0, 0)
                 .isEmpty()) {

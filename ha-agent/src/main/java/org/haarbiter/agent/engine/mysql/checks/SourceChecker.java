@@ -15,6 +15,7 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.report.ConfigSnapshot;
 import org.haarbiter.common.model.report.ConnectivityFailure;
+import org.haarbiter.common.time.Deadline;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -50,7 +51,7 @@ public final class SourceChecker {
 
     /** Implements {@link Engine#checkConnectivity}. */
     public @Nullable ConnectivityFailure checkConnectivity(HostPort server, Duration timeout) {
-        long deadline = System.nanoTime() + timeout.toNanos();
+        Deadline deadline = Deadline.after(timeout);
         if (server.equals(settings.address())) {
             return ConnectivityFailure.unreachable(
                     server + " is also the replica's address: each member needs a unique one");
@@ -87,7 +88,7 @@ public final class SourceChecker {
     }
 
     private static boolean mysqlUsesClientCertificate(
-            ReconnectingMysqlConnection connection, ServerProcess server, long deadline) throws MysqlException {
+            ReconnectingMysqlConnection connection, ServerProcess server, Deadline deadline) throws MysqlException {
         QueryResult channel = connection
                 .run(
                         server,
@@ -99,7 +100,7 @@ public final class SourceChecker {
     }
 
     private static boolean mariadbUsesClientCertificate(
-            ReconnectingMysqlConnection connection, ServerProcess server, long deadline) throws MysqlException {
+            ReconnectingMysqlConnection connection, ServerProcess server, Deadline deadline) throws MysqlException {
         QueryResult channel =
                 connection.run(server, "SHOW SLAVE STATUS", deadline).get(0);
         return !channel.isEmpty() && !channel.text(0, "Master_SSL_Cert").isEmpty();

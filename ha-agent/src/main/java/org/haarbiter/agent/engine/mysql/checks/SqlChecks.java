@@ -14,6 +14,7 @@ import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.client.ReplicationTls;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
 import org.haarbiter.common.model.report.ConfigSnapshot;
+import org.haarbiter.common.time.Deadline;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -53,7 +54,8 @@ final class SqlChecks {
         checkAccountsAndTables(checks);
     }
 
-    private void checkSecurity(MysqlConnection session, long deadline, ProblemCollector found) throws MysqlException {
+    private void checkSecurity(MysqlConnection session, Deadline deadline, ProblemCollector found)
+            throws MysqlException {
         if (host == null) {
             SecurityChecks.runRemotely(dialect, session, deadline, found.problems());
         } else {
@@ -61,7 +63,8 @@ final class SqlChecks {
         }
     }
 
-    private void checkInitFile(MysqlConnection session, long deadline, ProblemCollector found) throws MysqlException {
+    private void checkInitFile(MysqlConnection session, Deadline deadline, ProblemCollector found)
+            throws MysqlException {
         QueryResult result = session.run(InitFileCheck.SQL, deadline).get(0);
         if (host != null) {
             InitFileCheck.check(result, found.problems());
@@ -110,7 +113,7 @@ final class SqlChecks {
         }
     }
 
-    private void checkTables(MysqlConnection session, long deadline, ProblemCollector found) throws MysqlException {
+    private void checkTables(MysqlConnection session, Deadline deadline, ProblemCollector found) throws MysqlException {
         TableChecks checked = tables != null ? tables : new TableChecks(session, deadline, dialect);
         checked.check(session.run(checked.sql(), deadline), found.problems());
         tables = checked;

@@ -21,6 +21,7 @@ import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.report.ConfigSnapshot;
 import org.haarbiter.common.model.text.TextSanitizer;
+import org.haarbiter.common.time.Deadline;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -89,13 +90,13 @@ final class TableChecks {
     }
 
     /** Queries the server for the MyISAM and MEMORY tables that the account can see. */
-    TableChecks(MysqlConnection session, long deadline, SqlDialect dialect) throws MysqlException {
+    TableChecks(MysqlConnection session, Deadline deadline, SqlDialect dialect) throws MysqlException {
         this.dialect = dialect;
         this.myisamTables = queryTables(session, "MyISAM", deadline);
         this.memoryTables = queryTables(session, "MEMORY", deadline);
     }
 
-    private static List<String> queryTables(MysqlConnection session, String engine, long deadline)
+    private static List<String> queryTables(MysqlConnection session, String engine, Deadline deadline)
             throws MysqlException {
         QueryResult rows = session.run(
                         "SELECT CONCAT(TABLE_SCHEMA, '.', TABLE_NAME) FROM information_schema.TABLES WHERE ENGINE='"

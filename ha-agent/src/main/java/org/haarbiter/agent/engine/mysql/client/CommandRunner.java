@@ -4,8 +4,9 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.process.ServerProcess;
+import org.haarbiter.common.time.Deadline;
 
-/** Runs the statements of commands on the local server. Deadlines are {@link System#nanoTime} values. Thread-safe. */
+/** Runs the statements of commands on the local server. Thread-safe. */
 public final class CommandRunner implements AutoCloseable {
     private final LocalServer local;
     private final ReconnectingMysqlConnection commandConnection;
@@ -31,7 +32,7 @@ public final class CommandRunner implements AutoCloseable {
     }
 
     /** Runs the statements of a command. The message of a failure starts with {@code operation}. */
-    public List<QueryResult> run(String operation, String sql, long deadline) throws EngineException {
+    public List<QueryResult> run(String operation, String sql, Deadline deadline) throws EngineException {
         ServerProcess server = local.process();
         try {
             return commandConnection.run(server, sql, deadline);
@@ -44,7 +45,7 @@ public final class CommandRunner implements AutoCloseable {
      * As {@link #run}, for a statement that is known to stall the server for up to a second. The server is not reported
      * as hung meanwhile.
      */
-    public void runExpectingStall(String operation, String sql, long deadline) throws EngineException {
+    public void runExpectingStall(String operation, String sql, Deadline deadline) throws EngineException {
         stallingCommands.incrementAndGet();
         try {
             run(operation, sql, deadline);
@@ -54,17 +55,17 @@ public final class CommandRunner implements AutoCloseable {
     }
 
     /** As {@link #run}, but propagates the server's error to the caller. */
-    public List<QueryResult> tryRun(String sql, long deadline) throws EngineException, MysqlException {
+    public List<QueryResult> tryRun(String sql, Deadline deadline) throws EngineException, MysqlException {
         return commandConnection.run(local.process(), sql, deadline);
     }
 
     /** The same for a query whose response the caller awaits in several intervals. */
-    public List<QueryResult> tryRun(ResumableQuery query, long deadline) throws EngineException, MysqlException {
+    public List<QueryResult> tryRun(ResumableQuery query, Deadline deadline) throws EngineException, MysqlException {
         return commandConnection.run(local.process(), query, deadline);
     }
 
     /** As {@link #tryRun}, on a separate session that may block for a minute without delaying other commands. */
-    public List<QueryResult> tryRunSlow(String sql, long deadline) throws EngineException, MysqlException {
+    public List<QueryResult> tryRunSlow(String sql, Deadline deadline) throws EngineException, MysqlException {
         return slowConnection.run(local.process(), sql, deadline);
     }
 

@@ -3,6 +3,7 @@ package org.haarbiter.agent.engine.mysql.client;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.nio.file.NoSuchFileException;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
@@ -11,18 +12,18 @@ import org.haarbiter.agent.engine.GracePeriod;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.PromoteRequest;
 import org.haarbiter.agent.process.ServerProcess;
+import org.haarbiter.common.time.Deadline;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs the steps of a fence on two reserved connections, so that the second step does not wait behind a blocked first one. Deadlines
- * are {@link System#nanoTime} values. Thread-safe.
+ * Runs the steps of a fence on two reserved connections, so that the second step does not wait behind a blocked first one. Thread-safe.
  */
 public final class FenceRunner implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(FenceRunner.class);
 
-    private static final long FENCE_LOGIN_TIMEOUT_NANOS = 100_000_000;
+    private static final Duration FENCE_LOGIN_TIMEOUT = Duration.ofMillis(100);
     private static final long RETRY_DELAY_NANOS = 5_000_000;
 
     /** How often a fence checks whether its grace period has expired. */
@@ -55,7 +56,7 @@ public final class FenceRunner implements AutoCloseable {
         if (current.pollExit() != null) {
             return null;
         }
-        long deadline = System.nanoTime() + FENCE_LOGIN_TIMEOUT_NANOS;
+        Deadline deadline = Deadline.after(FENCE_LOGIN_TIMEOUT);
         for (ReconnectingMysqlConnection connection : List.of(firstFenceConnection, secondFenceConnection)) {
             // Usually they are already open. Just after the agent starts, the login time must not count as the server
             // failing to fence.
@@ -73,12 +74,13 @@ public final class FenceRunner implements AutoCloseable {
      *
      * @param step the step's name in the log
      */
-    public boolean attempt(String step, boolean useFirst, ServerProcess server, String sql, long deadline) {
+    public boolean attempt(String step, boolean useFirst, ServerProcess server, String sql, Deadline deadline) {
         return attempt(step, useFirst, server, new ResumableQuery(sql), deadline);
     }
 
     /** The same for a query that the caller may attempt again. */
-    public boolean attempt(String step, boolean useFirst, ServerProcess server, ResumableQuery query, long deadline) {
+    public boolean attempt(
+            String step, boolean useFirst, ServerProcess server, ResumableQuery query, Deadline deadline) {
         return attemptWithRetries(step, useFirst, server, query, deadline, GracePeriod.NONE);
     }
 
@@ -93,19 +95,19 @@ public final class FenceRunner implements AutoCloseable {
             boolean useFirst,
             ServerProcess server,
             ResumableQuery query,
-            long deadline,
+            Deadline deadline,
             GracePeriod gracePeriod) {
         return run(step, useFirst, server, query, deadline, gracePeriod) != null;
     }
 
     /** As {@link #attempt} on the second connection, but returns the results; null after a failure. */
-    public @Nullable List<QueryResult> queryOrNull(String step, ServerProcess server, String sql, long deadline) {
+    public @Nullable List<QueryResult> queryOrNull(String step, ServerProcess server, String sql, Deadline deadline) {
         return queryOrNull(step, server, new ResumableQuery(sql), deadline);
     }
 
     /** The same for a query that the caller may attempt again. */
     public @Nullable List<QueryResult> queryOrNull(
-            String step, ServerProcess server, ResumableQuery query, long deadline) {
+            String step, ServerProcess server, ResumableQuery query, Deadline deadline) {
         return run(step, false, server, query, deadline, GracePeriod.NONE);
     }
 
@@ -114,10 +116,10 @@ public final class FenceRunner implements AutoCloseable {
             boolean useFirst,
             ServerProcess server,
             ResumableQuery query,
-            long deadline,
+            Deadline deadline,
             GracePeriod gracePeriod) {
         long start = System.nanoTime();
-        long attemptDeadline = deadline;
+        Deadline attemptDeadline = deadline;
         while (true) {
             try {
                 List<QueryResult> results = runFenceQuery(useFirst, server, query, attemptDeadline);
@@ -132,12 +134,13 @@ public final class FenceRunner implements AutoCloseable {
                     LockSupport.parkNanos(RETRY_DELAY_NANOS);
                 }
             }
-            attemptDeadline = System.nanoTime() + Math.min(GRACE_POLL_NANOS, gracePeriod.remainingNanos());
+            attemptDeadline =
+                    Deadline.after(Duration.ofNanos(Math.min(GRACE_POLL_NANOS, gracePeriod.remainingNanos())));
         }
     }
 
-    private List<QueryResult> runFenceQuery(boolean useFirst, ServerProcess server, ResumableQuery query, long deadline)
-            throws MysqlException {
+    private List<QueryResult> runFenceQuery(
+            boolean useFirst, ServerProcess server, ResumableQuery query, Deadline deadline) throws MysqlException {
         ReconnectingMysqlConnection connection = useFirst ? firstFenceConnection : secondFenceConnection;
         if (connection.isInUse()) {
             // The agent itself is using the connection; that delay must not count against the server.
@@ -184,7 +187,8 @@ public final class FenceRunner implements AutoCloseable {
      * statement may still be blocked by unacknowledged commits. Enabling writes releases them, and the statement would
      * then fence the server again.
      */
-    public void requireLease(PromoteRequest request, BooleanSupplier leaseValid, long deadline) throws EngineException {
+    public void requireLease(PromoteRequest request, BooleanSupplier leaseValid, Deadline deadline)
+            throws EngineException {
         // Without a lease, the statement may belong to a running fence, which would kill the server if it failed.
         checkLease(request, leaseValid);
         String operation = "killing a pending fence statement";

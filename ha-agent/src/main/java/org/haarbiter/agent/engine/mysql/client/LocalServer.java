@@ -15,6 +15,7 @@ import org.haarbiter.agent.process.SqlProcessLocator;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.settings.Credentials;
+import org.haarbiter.common.time.Deadline;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -120,20 +121,20 @@ public final class LocalServer {
     }
 
     /** Logs in to another member's server as this server would as its replica. The deadline covers the login. */
-    public MysqlConnection openRemoteSession(HostPort server, Credentials account, long deadlineNanos)
+    public MysqlConnection openRemoteSession(HostPort server, Credentials account, Deadline deadline)
             throws IOException, MysqlException {
         boolean mariadb = dialect == SqlDialect.MARIADB;
         try {
             SourceTlsVerifier verifier = SourceTlsVerifier.of(channelTls.current(), mariadb);
             try {
-                return TcpSessions.open(server, verifier, account, deadlineNanos);
+                return TcpSessions.open(server, verifier, account, deadline);
             } catch (MysqlException e) {
                 if (verifier.usesTls() || e.kind() != MysqlException.Kind.REJECTED) {
                     throw e;
                 }
                 try {
                     // The server or the account may require encryption.
-                    return TcpSessions.open(server, SourceTlsVerifier.encryptOnly(mariadb), account, deadlineNanos);
+                    return TcpSessions.open(server, SourceTlsVerifier.encryptOnly(mariadb), account, deadline);
                 } catch (MysqlException encrypted) {
                     e.addSuppressed(encrypted);
                     throw e;
@@ -179,13 +180,13 @@ public final class LocalServer {
      *
      * @throws IOException if no process can be verified as that server
      */
-    public int pidOf(MysqlConnection session, long deadlineNanos) throws IOException, MysqlException {
+    public int pidOf(MysqlConnection session, Deadline deadline) throws IOException, MysqlException {
         int peerPid = session.peerPid();
         if (SqlProcessLocator.isServer(peerPid)) {
             return peerPid;
         }
         String pidFile =
-                session.run("SELECT @@global.pid_file", deadlineNanos).get(0).text(0, 0);
+                session.run("SELECT @@global.pid_file", deadline).get(0).text(0, 0);
         int pid = locator.findByPidFile(pidFile);
         if (pid < 0) {
             throw new IOException("the server's process cannot be identified: " + settings.socket()
@@ -206,16 +207,16 @@ public final class LocalServer {
      * A new, separate session with the process that serves the socket now. A joined server that has another member's
      * accounts, from a rebuild or a backup, first gets this host's password for the agent.
      */
-    public MysqlConnection openSession(long deadlineNanos) throws MysqlException {
+    public MysqlConnection openSession(Deadline deadline) throws MysqlException {
         try {
-            return ReconnectingMysqlConnection.openOnce(this::connectSocket, deadlineNanos);
+            return ReconnectingMysqlConnection.openOnce(this::connectSocket, deadline);
         } catch (MysqlException e) {
             if (e.code() != MysqlException.ACCESS_DENIED
                     || !settings.replicationAccount().isManaged()) {
                 throw e;
             }
-            socketAccount.run(List.of(SqlAccounts.setAgentPassword(dialect, settings.agent())), deadlineNanos);
-            return ReconnectingMysqlConnection.openOnce(this::connectSocket, deadlineNanos);
+            socketAccount.run(List.of(SqlAccounts.setAgentPassword(dialect, settings.agent())), deadline);
+            return ReconnectingMysqlConnection.openOnce(this::connectSocket, deadline);
         }
     }
 

@@ -4,16 +4,18 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import org.haarbiter.agent.process.UnixSocket;
 import org.haarbiter.common.model.text.ErrorText;
+import org.haarbiter.common.time.Deadline;
 import org.jspecify.annotations.Nullable;
 
 /**
  * One session with the server. A statement that times out stays pending, and its response can be awaited again.
- * Deadlines are {@link System#nanoTime} values. Not thread-safe.
+ * Not thread-safe.
  *
  * <p>Logs in only on the local server's Unix socket; TCP logins use Connector/J. Measured with Connector/J 26.10 over
  * junixsocket, against MariaDB 10.11 and with the agent's JVM flags:
@@ -60,7 +62,7 @@ public final class MysqlConnection implements AutoCloseable {
      * The write timeout. Writes do not block, because the data fits into the socket buffer unless the server has
      * stopped reading.
      */
-    private static final long WRITE_TIMEOUT_NANOS = 20_000_000;
+    private static final Duration WRITE_TIMEOUT = Duration.ofMillis(20);
 
     private enum Stage {
         GREETING,
@@ -154,9 +156,9 @@ public final class MysqlConnection implements AutoCloseable {
     }
 
     /** Logs in. After a TIMEOUT, another call resumes the login. */
-    public void login(long deadlineNanos) throws MysqlException {
+    public void login(Deadline deadline) throws MysqlException {
         while (stage != Stage.READY) {
-            byte[] packet = readPacket(deadlineNanos);
+            byte[] packet = readPacket(deadline);
             try {
                 handleLoginPacket(packet);
             } catch (IndexOutOfBoundsException | IllegalArgumentException e) {
@@ -283,8 +285,8 @@ public final class MysqlConnection implements AutoCloseable {
     }
 
     /** Waits until the server has accepted a {@link #requestBinlogDump}, and discards the first event. */
-    public void awaitBinlogEvent(long deadlineNanos) throws MysqlException {
-        byte[] packet = readPacket(deadlineNanos);
+    public void awaitBinlogEvent(Deadline deadline) throws MysqlException {
+        byte[] packet = readPacket(deadline);
         if (packet.length >= 9 && (packet[0] & 0xff) == 0xff) {
             throw parseError(packet);
         }
@@ -297,9 +299,9 @@ public final class MysqlConnection implements AutoCloseable {
     }
 
     /** Waits for the results: one for each statement sent, empty for those without rows. */
-    public List<QueryResult> await(long deadlineNanos) throws MysqlException {
+    public List<QueryResult> await(Deadline deadline) throws MysqlException {
         while (pending) {
-            byte[] packet = readPacket(deadlineNanos);
+            byte[] packet = readPacket(deadline);
             try {
                 handleResultPacket(packet);
             } catch (IndexOutOfBoundsException | IllegalArgumentException e) {
@@ -310,29 +312,29 @@ public final class MysqlConnection implements AutoCloseable {
     }
 
     /** Waits for any pending response, then sends the statements and waits for their results. */
-    public List<QueryResult> run(String sql, long deadlineNanos) throws MysqlException {
-        drainPending(deadlineNanos);
+    public List<QueryResult> run(String sql, Deadline deadline) throws MysqlException {
+        drainPending(deadline);
         send(sql);
-        return await(deadlineNanos);
+        return await(deadline);
     }
 
-    /** As {@link #run(String, long)}, but resumes the wait if this query's own response is outstanding. */
-    public List<QueryResult> run(ResumableQuery query, long deadlineNanos) throws MysqlException {
+    /** As {@link #run(String, Deadline)}, but resumes the wait if this query's own response is outstanding. */
+    public List<QueryResult> run(ResumableQuery query, Deadline deadline) throws MysqlException {
         if (!pending || lastQuery != query) {
-            drainPending(deadlineNanos);
+            drainPending(deadline);
             send(query.sql());
             lastQuery = query;
         }
-        return await(deadlineNanos);
+        return await(deadline);
     }
 
     /** Waits for any pending response, and discards its result or error. */
-    public void drainPending(long deadlineNanos) throws MysqlException {
+    public void drainPending(Deadline deadline) throws MysqlException {
         if (!pending) {
             return;
         }
         try {
-            await(deadlineNanos);
+            await(deadline);
         } catch (MysqlException e) {
             if (e.kind() != MysqlException.Kind.REJECTED) {
                 throw e;
@@ -419,7 +421,7 @@ public final class MysqlConnection implements AutoCloseable {
     }
 
     /** The next complete packet. On TIMEOUT, a partial packet stays buffered. */
-    private byte[] readPacket(long deadlineNanos) throws MysqlException {
+    private byte[] readPacket(Deadline deadline) throws MysqlException {
         while (true) {
             if (bufferEnd - bufferStart >= 4) {
                 int size = (int) readInt(buffer, bufferStart, 3);
@@ -435,12 +437,12 @@ public final class MysqlConnection implements AutoCloseable {
             }
             int count;
             try {
-                count = transport.read(chunk, 0, chunk.length, deadlineNanos);
+                count = transport.read(chunk, 0, chunk.length, deadline);
             } catch (IOException e) {
                 throw MysqlException.connectionLost(ErrorText.of(e));
             }
             if (count == 0) {
-                if (deadlineNanos - System.nanoTime() <= 0) {
+                if (deadline.hasPassed()) {
                     throw MysqlException.timeout();
                 }
                 continue;
@@ -471,7 +473,7 @@ public final class MysqlConnection implements AutoCloseable {
         packet[3] = (byte) sequence;
         System.arraycopy(payload, 0, packet, 4, payload.length);
         try {
-            transport.write(packet, packet.length, System.nanoTime() + WRITE_TIMEOUT_NANOS);
+            transport.write(packet, packet.length, Deadline.after(WRITE_TIMEOUT));
         } catch (IOException e) {
             throw MysqlException.connectionLost(ErrorText.of(e));
         }

@@ -6,6 +6,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
 import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.common.model.text.ErrorText;
+import org.haarbiter.common.time.Deadline;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -46,7 +47,7 @@ public final class ReconnectingMysqlConnection implements AutoCloseable {
     }
 
     /** A logged-in session that is not reopened. The caller closes it. */
-    static MysqlConnection openOnce(Connector connector, long deadlineNanos) throws MysqlException {
+    static MysqlConnection openOnce(Connector connector, Deadline deadline) throws MysqlException {
         MysqlConnection opened;
         try {
             opened = connector.connect();
@@ -54,8 +55,8 @@ public final class ReconnectingMysqlConnection implements AutoCloseable {
             throw MysqlException.connectionLost(ErrorText.of(e));
         }
         try {
-            opened.login(deadlineNanos);
-            opened.run(INIT_SQL, deadlineNanos);
+            opened.login(deadline);
+            opened.run(INIT_SQL, deadline);
             return opened;
         } catch (MysqlException e) {
             opened.close();
@@ -64,18 +65,18 @@ public final class ReconnectingMysqlConnection implements AutoCloseable {
     }
 
     /** Runs the statements once any pending response has arrived. */
-    public List<QueryResult> run(ServerProcess server, String sql, long deadlineNanos) throws MysqlException {
-        return withSession(server, deadlineNanos, s -> s.run(sql, deadlineNanos));
+    public List<QueryResult> run(ServerProcess server, String sql, Deadline deadline) throws MysqlException {
+        return withSession(server, deadline, s -> s.run(sql, deadline));
     }
 
     /** Runs the query, or resumes the wait for its response. */
-    public List<QueryResult> run(ServerProcess server, ResumableQuery query, long deadlineNanos) throws MysqlException {
-        return withSession(server, deadlineNanos, s -> s.run(query, deadlineNanos));
+    public List<QueryResult> run(ServerProcess server, ResumableQuery query, Deadline deadline) throws MysqlException {
+        return withSession(server, deadline, s -> s.run(query, deadline));
     }
 
-    public <T> T withSession(ServerProcess server, long deadlineNanos, SessionTask<T> task) throws MysqlException {
+    public <T> T withSession(ServerProcess server, Deadline deadline, SessionTask<T> task) throws MysqlException {
         try {
-            if (!lock.tryLock(Math.max(0, deadlineNanos - System.nanoTime()), TimeUnit.NANOSECONDS)) {
+            if (!lock.tryLock(Math.max(0, deadline.remaining().toNanos()), TimeUnit.NANOSECONDS)) {
                 throw MysqlException.timeout("the server has not responded to an earlier command");
             }
         } catch (InterruptedException e) {
@@ -83,7 +84,7 @@ public final class ReconnectingMysqlConnection implements AutoCloseable {
             throw MysqlException.timeout("the agent is being stopped");
         }
         try {
-            MysqlConnection current = ensureSession(server, deadlineNanos);
+            MysqlConnection current = ensureSession(server, deadline);
             try {
                 return task.apply(current);
             } catch (MysqlException e) {
@@ -98,18 +99,18 @@ public final class ReconnectingMysqlConnection implements AutoCloseable {
     }
 
     /** Opens the session if it was never opened for this server process. Sends nothing on an open session. */
-    public void open(ServerProcess server, long deadlineNanos) throws MysqlException {
+    public void open(ServerProcess server, Deadline deadline) throws MysqlException {
         if (!instance.equals(server.instance())) {
-            withSession(server, deadlineNanos, s -> instance);
+            withSession(server, deadline, s -> instance);
         }
     }
 
     /** Opens the session if necessary, and pings the server. Does nothing while the session is in use. */
-    public void keepAlive(ServerProcess server, long deadlineNanos) throws MysqlException {
+    public void keepAlive(ServerProcess server, Deadline deadline) throws MysqlException {
         if (lock.tryLock()) {
             try {
                 // Resumable like a seal, which then finds this code linked.
-                run(server, new ResumableQuery("DO 0"), deadlineNanos);
+                run(server, new ResumableQuery("DO 0"), deadline);
             } finally {
                 lock.unlock();
             }
@@ -128,9 +129,9 @@ public final class ReconnectingMysqlConnection implements AutoCloseable {
     }
 
     /** Waits until no response is pending. */
-    public void drainPending(ServerProcess server, long deadlineNanos) throws MysqlException {
-        withSession(server, deadlineNanos, s -> {
-            s.drainPending(deadlineNanos);
+    public void drainPending(ServerProcess server, Deadline deadline) throws MysqlException {
+        withSession(server, deadline, s -> {
+            s.drainPending(deadline);
             return instance;
         });
     }
@@ -140,7 +141,7 @@ public final class ReconnectingMysqlConnection implements AutoCloseable {
         return connectionId;
     }
 
-    private MysqlConnection ensureSession(ServerProcess server, long deadlineNanos) throws MysqlException {
+    private MysqlConnection ensureSession(ServerProcess server, Deadline deadline) throws MysqlException {
         MysqlConnection current = session;
         if (current != null && instance.equals(server.instance())) {
             return current;
@@ -161,8 +162,8 @@ public final class ReconnectingMysqlConnection implements AutoCloseable {
             if (!server.isIndirect() && newSession.peerPid() != server.pid()) {
                 throw MysqlException.connectionLost("another process serves " + settings.socket() + " now");
             }
-            newSession.login(deadlineNanos);
-            newSession.run(INIT_SQL, deadlineNanos);
+            newSession.login(deadline);
+            newSession.run(INIT_SQL, deadline);
             // The socket outlives the process, so the response is known to be from this process only if it is still
             // running.
             if (server.isIndirect() && server.pollExit() != null) {

@@ -1,7 +1,9 @@
 package org.haarbiter.agent.engine.mysql.client;
 
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.locks.ReentrantLock;
+import org.haarbiter.common.time.Deadline;
 
 /**
  * The account with which a joined agent changes accounts. It has no password: the server accepts it only through its
@@ -12,9 +14,9 @@ public final class SocketAccount {
     /** A promotion in between has turned {@code read_only} off, and must not be undone. */
     private static final String RESTORE_READ_ONLY = "SET GLOBAL super_read_only=@@global.read_only";
 
-    private static final long RESTORE_TIMEOUT_NANOS = 5_000_000_000L;
+    private static final Duration RESTORE_TIMEOUT = Duration.ofSeconds(5);
 
-    private static final long POLL_NANOS = 50_000_000;
+    private static final Duration POLL_INTERVAL = Duration.ofMillis(50);
 
     private final MysqlSettings settings;
     private final SqlDialect dialect;
@@ -47,12 +49,12 @@ public final class SocketAccount {
     }
 
     /** Runs the statements without the binary log, also on a read-only server. Without any, only completes an earlier change. */
-    public void run(List<String> statements, long deadline) throws MysqlException {
+    public void run(List<String> statements, Deadline deadline) throws MysqlException {
         run(statements, () -> {}, deadline);
     }
 
-    /** As {@link #run(List, long)}, and calls the unblocker repeatedly while the statements wait. */
-    public void run(List<String> statements, Unblocker unblocker, long deadline) throws MysqlException {
+    /** As {@link #run(List, Deadline)}, and calls the unblocker repeatedly while the statements wait. */
+    public void run(List<String> statements, Unblocker unblocker, Deadline deadline) throws MysqlException {
         if (statements.isEmpty() && restoreSql.isEmpty()) {
             return;
         }
@@ -72,7 +74,7 @@ public final class SocketAccount {
         }
     }
 
-    private void change(List<String> statements, Unblocker unblocker, long deadline) throws MysqlException {
+    private void change(List<String> statements, Unblocker unblocker, Deadline deadline) throws MysqlException {
         try (MysqlConnection session = open(deadline)) {
             String prepareSql = "SET SESSION sql_log_bin=0";
             if (dialect == SqlDialect.MYSQL) {
@@ -97,13 +99,13 @@ public final class SocketAccount {
         }
     }
 
-    private static void await(MysqlConnection session, Unblocker unblocker, long deadline) throws MysqlException {
+    private static void await(MysqlConnection session, Unblocker unblocker, Deadline deadline) throws MysqlException {
         while (true) {
             try {
-                session.await(System.nanoTime() + POLL_NANOS);
+                session.await(Deadline.after(POLL_INTERVAL));
                 return;
             } catch (MysqlException e) {
-                if (e.kind() != MysqlException.Kind.TIMEOUT || System.nanoTime() - deadline >= 0) {
+                if (e.kind() != MysqlException.Kind.TIMEOUT || deadline.hasPassed()) {
                     throw e;
                 }
             }
@@ -113,7 +115,7 @@ public final class SocketAccount {
 
     private void restore() throws MysqlException {
         if (!restoreSql.isEmpty()) {
-            long deadline = System.nanoTime() + RESTORE_TIMEOUT_NANOS;
+            Deadline deadline = Deadline.after(RESTORE_TIMEOUT);
             try (MysqlConnection session = open(deadline)) {
                 session.run(restoreSql, deadline);
                 restoreSql = "";
@@ -121,7 +123,7 @@ public final class SocketAccount {
         }
     }
 
-    private MysqlConnection open(long deadline) throws MysqlException {
+    private MysqlConnection open(Deadline deadline) throws MysqlException {
         String user = user(dialect, settings.agent().user());
         return ReconnectingMysqlConnection.openOnce(
                 () -> MysqlConnection.connect(settings.socket(), user, ""), deadline);

@@ -11,6 +11,7 @@ import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.net.SocketTimeoutException;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.time.Deadline;
 
 /** Gives Connector/J a connected socket, and upgrades it to TLS as a {@link SourceTlsVerifier} specifies. */
 @SuppressWarnings({"unchecked", "TypeParameterUnusedInFormals"}) // the signatures are the driver's
@@ -19,8 +20,8 @@ record SourceSocketFactory(Socket socket, HostPort server, SourceTlsVerifier ver
     static final int MAX_RECEIVED_BYTES = 256 << 10;
 
     /** Opens a socket whose reads, including those of the TLS handshake, share one deadline and {@link #MAX_RECEIVED_BYTES}. */
-    static BoundedSocket open(HostPort server, long deadlineNanos) throws IOException {
-        BoundedSocket socket = new BoundedSocket(deadlineNanos);
+    static BoundedSocket open(HostPort server, Deadline deadline) throws IOException {
+        BoundedSocket socket = new BoundedSocket(deadline);
         try {
             socket.setTcpNoDelay(true);
             socket.connect(new InetSocketAddress(server.host(), server.port()), socket.remainingMillis());
@@ -43,15 +44,15 @@ record SourceSocketFactory(Socket socket, HostPort server, SourceTlsVerifier ver
     }
 
     static final class BoundedSocket extends Socket {
-        private long deadlineNanos;
+        private Deadline deadline;
         private int remainingBytes = MAX_RECEIVED_BYTES;
 
-        BoundedSocket(long deadlineNanos) {
-            this.deadlineNanos = deadlineNanos;
+        BoundedSocket(Deadline deadline) {
+            this.deadline = deadline;
         }
 
-        void setDeadline(long nanos) {
-            deadlineNanos = nanos;
+        void setDeadline(Deadline next) {
+            deadline = next;
         }
 
         void setRemainingBytes(int bytes) {
@@ -59,7 +60,7 @@ record SourceSocketFactory(Socket socket, HostPort server, SourceTlsVerifier ver
         }
 
         int remainingMillis() throws SocketTimeoutException {
-            long remainingNanos = deadlineNanos - System.nanoTime();
+            long remainingNanos = deadline.remaining().toNanos();
             if (remainingNanos <= 0) {
                 throw new SocketTimeoutException();
             }

@@ -10,6 +10,7 @@ import javax.net.ssl.SSLException;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.settings.Credentials;
+import org.haarbiter.common.time.Deadline;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -38,30 +39,30 @@ public final class TcpSessions {
      * Connects and logs in. The whole session may receive {@link SourceSocketFactory#MAX_RECEIVED_BYTES}.
      *
      * @param verifier used for this connection only
-     * @param deadlineNanos a {@link System#nanoTime} value; applies to the login only
+     * @param deadline applies to the login only
      * @throws IOException if no connection can be opened
      */
     public static MysqlConnection open(
-            HostPort server, SourceTlsVerifier verifier, Credentials account, long deadlineNanos)
+            HostPort server, SourceTlsVerifier verifier, Credentials account, Deadline deadline)
             throws IOException, MysqlException {
-        return open(server, verifier, account, deadlineNanos, false);
+        return open(server, verifier, account, deadline, false);
     }
 
     /** As {@link #open}, for {@code hactl inspect}, which reads far more: each response has a limit of its own. */
     public static MysqlConnection openForInspection(
-            HostPort server, SourceTlsVerifier verifier, Credentials account, long deadlineNanos)
+            HostPort server, SourceTlsVerifier verifier, Credentials account, Deadline deadline)
             throws IOException, MysqlException {
-        return open(server, verifier, account, deadlineNanos, true);
+        return open(server, verifier, account, deadline, true);
     }
 
     private static MysqlConnection open(
             HostPort server,
             SourceTlsVerifier verifier,
             Credentials account,
-            long deadlineNanos,
+            Deadline deadline,
             boolean limitPerResponse)
             throws IOException, MysqlException {
-        SourceSocketFactory.BoundedSocket socket = SourceSocketFactory.open(server, deadlineNanos);
+        SourceSocketFactory.BoundedSocket socket = SourceSocketFactory.open(server, deadline);
         try {
             SourceLoginProtocol protocol = logIn(new SourceSocketFactory(socket, server, verifier), account);
             return MysqlConnection.ofLoggedIn(
@@ -106,8 +107,8 @@ public final class TcpSessions {
     private record Transport(SourceSocketFactory.BoundedSocket tcp, Socket stream, boolean limitPerResponse)
             implements MysqlTransport {
         @Override
-        public int read(byte[] buffer, int offset, int length, long deadlineNanos) throws IOException {
-            tcp.setDeadline(deadlineNanos);
+        public int read(byte[] buffer, int offset, int length, Deadline deadline) throws IOException {
+            tcp.setDeadline(deadline);
             try {
                 int count = stream.getInputStream().read(buffer, offset, length);
                 if (count < 0) {
@@ -120,7 +121,7 @@ public final class TcpSessions {
         }
 
         @Override
-        public void write(byte[] buffer, int length, long deadlineNanos) throws IOException {
+        public void write(byte[] buffer, int length, Deadline deadline) throws IOException {
             if (limitPerResponse) {
                 tcp.setRemainingBytes(MAX_RESPONSE_BYTES);
             }

@@ -8,6 +8,7 @@ import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
+import org.haarbiter.common.time.Deadline;
 
 /** Reads the options of the default replication channel, and determines which of them a release restores. Options have MySQL's names. */
 final class ChannelOptions {
@@ -47,7 +48,7 @@ final class ChannelOptions {
     private ChannelOptions() {}
 
     /** The current options; empty for a server without a source. */
-    static Map<String, String> read(SqlServerState server, MysqlConnection session, long deadline)
+    static Map<String, String> read(SqlServerState server, MysqlConnection session, Deadline deadline)
             throws MysqlException {
         Map<String, String> options = new TreeMap<>();
         if (!server.isReplica()) {

@@ -1,6 +1,7 @@
 package org.haarbiter.agent.engine.mysql.prepare;
 
 import java.io.IOException;
+import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.agent.engine.EngineException;
@@ -12,27 +13,28 @@ import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.settings.Credentials;
+import org.haarbiter.common.time.Deadline;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Applies online changes through one session, before one deadline ({@link System#nanoTime}). Confined to one thread. */
+/** Applies online changes through one session, before one deadline. Confined to one thread. */
 final class OnlineChanges {
     private static final Logger LOG = LoggerFactory.getLogger(OnlineChanges.class);
     private static final long POLL_NANOS = 100_000_000;
-    private static final long CLEANUP_TIMEOUT_NANOS = 30_000_000_000L;
+    private static final Duration CLEANUP_TIMEOUT = Duration.ofSeconds(30);
 
     /** How long the primary's workload is watched for statements that GTIDs forbid. */
-    private static final long GTID_WATCH_NANOS = 3_000_000_000L;
+    private static final Duration GTID_WATCH = Duration.ofSeconds(3);
 
     private static final String ERROR_SUMMARY = "performance_schema.events_errors_summary_global_by_error";
 
     private final LocalServer local;
     private final OriginalsRecorder originals;
     private final MysqlConnection session;
-    private final long deadline;
+    private final Deadline deadline;
 
-    OnlineChanges(LocalServer local, OriginalsRecorder originals, MysqlConnection session, long deadline) {
+    OnlineChanges(LocalServer local, OriginalsRecorder originals, MysqlConnection session, Deadline deadline) {
         this.local = local;
         this.originals = originals;
         this.session = session;
@@ -40,8 +42,8 @@ final class OnlineChanges {
     }
 
     /** Pauses between two polls, or throws if the deadline has passed. */
-    static void pause(String awaited, long deadline) throws EngineException {
-        if (System.nanoTime() + POLL_NANOS - deadline >= 0
+    static void pause(String awaited, Deadline deadline) throws EngineException {
+        if (deadline.remaining().toNanos() <= POLL_NANOS
                 || Thread.currentThread().isInterrupted()) {
             throw new EngineException("timed out waiting until " + awaited);
         }
@@ -68,7 +70,7 @@ final class OnlineChanges {
     void cleanUp() throws EngineException, MysqlException {
         String sql = originals.read().get(SqlOriginals.CLEANUP);
         if (!sql.isEmpty()) {
-            session.run(sql, System.nanoTime() + CLEANUP_TIMEOUT_NANOS);
+            session.run(sql, Deadline.after(CLEANUP_TIMEOUT));
             originals.put(SqlOriginals.CLEANUP, "");
         }
     }
@@ -84,7 +86,7 @@ final class OnlineChanges {
                     "The agent cannot see violations of GTID consistency, because the performance schema does not"
                             + " count errors. If the server's error log shows none, run: SET GLOBAL enforce_gtid_consistency=ON");
         }
-        long end = System.nanoTime() + GTID_WATCH_NANOS;
+        Deadline watchDeadline = Deadline.after(GTID_WATCH);
         do {
             pause("the workload has been checked for GTID consistency", deadline);
             QueryResult errors = session.run(
@@ -97,7 +99,7 @@ final class OnlineChanges {
                         + ", last at " + errors.text(0, 1) + "). Correct the application, then run: TRUNCATE "
                         + ERROR_SUMMARY);
             }
-        } while (System.nanoTime() - end < 0);
+        } while (!watchDeadline.hasPassed());
     }
 
     /**
@@ -129,7 +131,7 @@ final class OnlineChanges {
         String target = position.text(0, 0) + ":" + position.text(0, 1);
         String waitSql = server.translate("SELECT SOURCE_POS_WAIT(") + SqlLiterals.quote(position.text(0, 0)) + ", "
                 + position.number(0, "Position", 0) + ", 1, '') AS EVENTS";
-        while (session.run(waitSql, deadline + CLEANUP_TIMEOUT_NANOS).get(0).number(0, "EVENTS", -1) < 0
+        while (session.run(waitSql, deadline.plus(CLEANUP_TIMEOUT)).get(0).number(0, "EVENTS", -1) < 0
                 && (executed == null || !hasReachedWithoutFilePosition(executed))) {
             pause("the replica has applied " + target + "; its replication must run without a delay", deadline);
         }

@@ -2,6 +2,7 @@ package org.haarbiter.agent.engine.mysql.prepare;
 
 import java.io.IOException;
 import java.nio.file.Files;
+import java.time.Duration;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.Stream;
@@ -12,13 +13,14 @@ import org.haarbiter.agent.engine.mysql.client.LocalServer;
 import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.common.model.text.ErrorText;
+import org.haarbiter.common.time.Deadline;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Records what a release restores, before the agent changes it. Thread-safe. */
 public final class OriginalsRecorder {
     private static final Logger LOG = LoggerFactory.getLogger(OriginalsRecorder.class);
-    private static final long CAPTURE_TIMEOUT_NANOS = 500_000_000;
+    private static final Duration CAPTURE_TIMEOUT = Duration.ofMillis(500);
     private static final int MASTER_INFO_PASSWORD_LINE = 5;
 
     private final LocalServer local;
@@ -60,7 +62,7 @@ public final class OriginalsRecorder {
         if (captured || !local.isAdopted()) {
             return false;
         }
-        long deadline = System.nanoTime() + CAPTURE_TIMEOUT_NANOS;
+        Deadline deadline = Deadline.after(CAPTURE_TIMEOUT);
         try (MysqlConnection session = local.openSession(deadline)) {
             enqueue(roleValues(SqlServerState.read(session, deadline), session, deadline));
             captured = true;
@@ -110,7 +112,7 @@ public final class OriginalsRecorder {
     }
 
     /** Stores everything that {@code hactl adopt} and the engine may change. */
-    void recordAll(SqlServerState server, MysqlConnection session, long deadline)
+    void recordAll(SqlServerState server, MysqlConnection session, Deadline deadline)
             throws EngineException, MysqlException {
         Map<String, String> values =
                 read().has(SqlOriginals.ROLE) ? new TreeMap<>() : roleValues(server, session, deadline);
@@ -128,7 +130,7 @@ public final class OriginalsRecorder {
         captured = true;
     }
 
-    private Map<String, String> roleValues(SqlServerState server, MysqlConnection session, long deadline)
+    private Map<String, String> roleValues(SqlServerState server, MysqlConnection session, Deadline deadline)
             throws MysqlException {
         Map<String, String> values = new TreeMap<>();
         values.put(SqlOriginals.ROLE, server.isReplica() ? "replica" : "primary");
@@ -148,7 +150,7 @@ public final class OriginalsRecorder {
     }
 
     /** The channel's password, which both servers store in plain text; empty if it is unreadable. */
-    private String sourcePassword(SqlServerState server, MysqlConnection session, long deadline) {
+    private String sourcePassword(SqlServerState server, MysqlConnection session, Deadline deadline) {
         try {
             if (server.isMysql()) {
                 return session.run(

@@ -7,6 +7,7 @@ import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
+import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import org.haarbiter.agent.engine.EngineException;
@@ -19,6 +20,7 @@ import org.haarbiter.agent.engine.mysql.client.ReplicationTls;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
 import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.settings.SettingsException;
+import org.haarbiter.common.time.Deadline;
 import org.haarbiter.common.tls.CaCertificates;
 import org.haarbiter.common.tls.Pem;
 import org.haarbiter.common.tls.TlsDirectory;
@@ -49,7 +51,7 @@ public final class ServerCertificateFiles {
     private static final String CRL = ".ha-arbiter-crl.pem";
 
     private static final Logger LOG = LoggerFactory.getLogger(ServerCertificateFiles.class);
-    private static final long RELOAD_TIMEOUT_NANOS = 5_000_000_000L;
+    private static final Duration RELOAD_TIMEOUT = Duration.ofSeconds(5);
 
     private final LocalServer local;
     private final Path directory;
@@ -160,7 +162,7 @@ public final class ServerCertificateFiles {
     }
 
     private void reload() throws MysqlException {
-        long deadline = System.nanoTime() + RELOAD_TIMEOUT_NANOS;
+        Deadline deadline = Deadline.after(RELOAD_TIMEOUT);
         try (MysqlConnection session = local.openSession(deadline)) {
             QueryResult used = session.run("SELECT @@global.ssl_cert", deadline).get(0);
             if (used.text(0, 0).equals(CERTIFICATE)) {

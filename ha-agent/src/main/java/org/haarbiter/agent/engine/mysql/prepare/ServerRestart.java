@@ -10,6 +10,7 @@ import org.haarbiter.agent.engine.mysql.checks.RequiredSetting;
 import org.haarbiter.agent.engine.mysql.client.LocalServer;
 import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
+import org.haarbiter.common.time.Deadline;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -31,9 +32,9 @@ final class ServerRestart {
 
     private final LocalServer local;
     private final OriginalsRecorder originals;
-    private final long deadline;
+    private final Deadline deadline;
 
-    ServerRestart(LocalServer local, OriginalsRecorder originals, long deadline) {
+    ServerRestart(LocalServer local, OriginalsRecorder originals, Deadline deadline) {
         this.local = local;
         this.originals = originals;
         this.deadline = deadline;
@@ -91,7 +92,7 @@ final class ServerRestart {
             return false;
         }
         LOG.info("changing the server: restarting it");
-        local.settings().rebuild().commands().stop(deadline);
+        local.settings().rebuild().commands().stop(deadline.nanos());
         while (local.isRunning()) {
             OnlineChanges.pause("the server has stopped", deadline);
         }
@@ -100,7 +101,7 @@ final class ServerRestart {
 
     /** Starts the server, and returns a session that the caller closes. */
     MysqlConnection start() throws EngineException {
-        local.settings().rebuild().commands().start(deadline);
+        local.settings().rebuild().commands().start(deadline.nanos());
         while (true) {
             try {
                 return local.openSession(deadline);

@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.security.cert.X509Certificate;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
@@ -22,6 +23,7 @@ import org.haarbiter.common.model.ServerChange.Method;
 import org.haarbiter.common.model.ServerChange.Purpose;
 import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.settings.SettingsException;
+import org.haarbiter.common.time.Deadline;
 import org.haarbiter.common.tls.Pem;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -39,7 +41,7 @@ final class SourceVerification {
     /** The value of {@link SqlOriginals#SOURCE_CA} once the verification has ended. */
     private static final String ENDED = "none";
 
-    private static final long LOGIN_TIMEOUT_NANOS = 2_000_000_000L;
+    private static final Duration LOGIN_TIMEOUT = Duration.ofSeconds(2);
     private static final String SSL_CONNECTION_ERROR = "2026";
 
     /** Too many connections, host blocked, host not allowed. Any other rejection of a login follows a successful verification. */
@@ -161,7 +163,7 @@ final class SourceVerification {
                                 server,
                                 SourceTlsVerifier.of(tls, local.dialect() == SqlDialect.MARIADB),
                                 local.settings().replication(),
-                                System.nanoTime() + LOGIN_TIMEOUT_NANOS)
+                                Deadline.after(LOGIN_TIMEOUT))
                         .close();
             } catch (IOException | GeneralSecurityException | MysqlException e) {
                 if (!(e instanceof MysqlException failure)
@@ -185,7 +187,7 @@ final class SourceVerification {
             SqlSecurityPlan plan,
             Runnable reconnect,
             MysqlConnection session,
-            long deadline)
+            Deadline deadline)
             throws EngineException, MysqlException {
         if (purpose == Purpose.RELEASE) {
             end();

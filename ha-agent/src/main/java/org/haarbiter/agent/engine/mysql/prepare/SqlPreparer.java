@@ -25,6 +25,7 @@ import org.haarbiter.common.model.ServerChange;
 import org.haarbiter.common.model.ServerChange.Method;
 import org.haarbiter.common.model.ServerChange.Purpose;
 import org.haarbiter.common.model.text.ErrorText;
+import org.haarbiter.common.time.Deadline;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -43,7 +44,8 @@ public final class SqlPreparer implements ServerPreparer {
     private List<HostPort> otherServers = List.of();
 
     private interface Task {
-        void run(SqlServerState server, MysqlConnection session, long deadline) throws EngineException, MysqlException;
+        void run(SqlServerState server, MysqlConnection session, Deadline deadline)
+                throws EngineException, MysqlException;
     }
 
     /**
@@ -76,7 +78,7 @@ public final class SqlPreparer implements ServerPreparer {
     }
 
     private void withServer(String operation, Duration timeout, Task task) throws EngineException {
-        long deadline = System.nanoTime() + timeout.toNanos();
+        Deadline deadline = Deadline.after(timeout);
         try (MysqlConnection session = local.openSession(deadline)) {
             String rejection = local.dialect().versionRejection(session.serverVersion());
             if (rejection != null) {
@@ -122,7 +124,7 @@ public final class SqlPreparer implements ServerPreparer {
 
     @Override
     public List<String> connectedReplicas(Duration timeout) throws EngineException {
-        long deadline = System.nanoTime() + timeout.toNanos();
+        Deadline deadline = Deadline.after(timeout);
         try (MysqlConnection session = local.openSession(deadline)) {
             // The agent's MySQL account lacks PROCESS, and MariaDB's performance schema is off by default.
             String sql = local.dialect() == SqlDialect.MYSQL
@@ -161,7 +163,7 @@ public final class SqlPreparer implements ServerPreparer {
     }
 
     /** A replica skips the transactions that have its own ID, and a source disconnects one of two replicas with the same. */
-    private void requireOtherId(String serverId, HostPort other, long deadline) throws EngineException {
+    private void requireOtherId(String serverId, HostPort other, Deadline deadline) throws EngineException {
         try (MysqlConnection remote =
                 local.openRemoteSession(other, local.settings().replication(), deadline)) {
             if (remote.run("SELECT @@server_id", deadline).get(0).text(0, 0).equals(serverId)) {
@@ -298,7 +300,7 @@ public final class SqlPreparer implements ServerPreparer {
         onChange.run();
     }
 
-    private void installManaged(SqlServerState server, MysqlConnection session, long deadline)
+    private void installManaged(SqlServerState server, MysqlConnection session, Deadline deadline)
             throws EngineException, MysqlException {
         prepareSecurity(server);
         install(managedLines(server), session, deadline);
@@ -336,13 +338,13 @@ public final class SqlPreparer implements ServerPreparer {
     }
 
     /** Installs the lines. MySQL's persisted variables override every file, so those that conflict are set aside meanwhile. */
-    private void install(List<String> lines, MysqlConnection session, long deadline)
+    private void install(List<String> lines, MysqlConnection session, Deadline deadline)
             throws EngineException, MysqlException {
         Map<String, String> settings = new TreeMap<>();
         lines.forEach(line -> settings.put(line.replaceAll("^loose_|=.*", ""), line.substring(line.indexOf('=') + 1)));
         originals.put(SqlOriginals.CONFIG, SqlOriginals.CONFIG_UNKNOWN);
         LOG.info("changing the server: installing the configuration {}", lines);
-        commands.configure(lines, deadline);
+        commands.configure(lines, deadline.nanos());
         if (local.dialect() == SqlDialect.MYSQL) {
             Map<String, String> persisted = SqlServerState.toMap(session.run(
                             "SELECT VARIABLE_NAME, VARIABLE_VALUE FROM performance_schema.persisted_variables",
@@ -370,7 +372,7 @@ public final class SqlPreparer implements ServerPreparer {
     @Override
     public void restart(Purpose purpose, boolean resumeReplication, Duration timeout) throws EngineException {
         String operation = "restarting the server";
-        long end = System.nanoTime() + timeout.toNanos();
+        Deadline end = Deadline.after(timeout);
         ServerRestart restart = new ServerRestart(local, originals, end);
         boolean configured = local.isRunning();
         if (configured) {

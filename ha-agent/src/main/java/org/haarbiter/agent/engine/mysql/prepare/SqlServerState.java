@@ -14,6 +14,7 @@ import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
 import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.time.Deadline;
 
 /** What the plans need to know about a server, at one moment. Immutable. */
 public final class SqlServerState {
@@ -52,15 +53,15 @@ public final class SqlServerState {
                 .orElse(-1);
     }
 
-    /** Reads the state before the deadline ({@link System#nanoTime}). Needs only the privilege to see the replica status. */
-    public static SqlServerState read(MysqlConnection session, long deadlineNanos) throws MysqlException {
+    /** Reads the state before the deadline. Needs only the privilege to see the replica status. */
+    public static SqlServerState read(MysqlConnection session, Deadline deadline) throws MysqlException {
         String version = session.serverVersion();
         String channelsSql = SqlDialect.ofVersion(version) == SqlDialect.MYSQL
                 ? "SHOW REPLICA STATUS;SELECT UPPER(VARIABLE_NAME), VARIABLE_SOURCE FROM performance_schema.variables_info"
                         + " WHERE VARIABLE_NAME IN ('replica_parallel_workers','slave_parallel_workers')"
                 : "SHOW ALL SLAVES STATUS;SELECT VARIABLE_NAME, GLOBAL_VALUE_ORIGIN"
                         + " FROM information_schema.SYSTEM_VARIABLES WHERE VARIABLE_NAME IN ('READ_ONLY','SECURE_FILE_PRIV','SLAVE_PARALLEL_THREADS')";
-        return new SqlServerState(version, session.run("SHOW GLOBAL VARIABLES;" + channelsSql, deadlineNanos));
+        return new SqlServerState(version, session.run("SHOW GLOBAL VARIABLES;" + channelsSql, deadline));
     }
 
     static Map<String, String> toMap(QueryResult namesAndValues) {

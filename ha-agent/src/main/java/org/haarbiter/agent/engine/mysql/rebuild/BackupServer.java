@@ -11,6 +11,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
@@ -33,6 +34,7 @@ import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.ChildProcesses;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.ratelimit.ConnectionLimits;
+import org.haarbiter.common.time.Deadline;
 import org.haarbiter.common.tls.TlsContext;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -52,7 +54,7 @@ public final class BackupServer implements AutoCloseable {
     private static final long IDLE_POLL_NANOS = 1_000_000;
     private static final long KEEPALIVE_INTERVAL_NANOS = 5 * SECOND_NANOS;
     private static final long CLIENT_TIMEOUT_NANOS = 10 * SECOND_NANOS;
-    private static final long COMMAND_TIMEOUT_NANOS = 30 * SECOND_NANOS;
+    private static final Duration COMMAND_TIMEOUT = Duration.ofSeconds(30);
     private static final int MAX_CLIENTS = 32;
     private static final int MAX_CLIENTS_PER_ADDRESS = 8;
 
@@ -225,10 +227,10 @@ public final class BackupServer implements AutoCloseable {
         rebuilds.requireCompleteData("backing up this server");
         Path program = rebuilds.tools().find("mariadb-backup");
         String binlogState;
-        try (MysqlConnection session = rebuilds.local().openSession(System.nanoTime() + COMMAND_TIMEOUT_NANOS)) {
+        try (MysqlConnection session = rebuilds.local().openSession(Deadline.after(COMMAND_TIMEOUT))) {
             QueryResult positions = session.run(
                             "SELECT @@global.gtid_slave_pos, @@global.gtid_binlog_state",
-                            System.nanoTime() + COMMAND_TIMEOUT_NANOS)
+                            Deadline.after(COMMAND_TIMEOUT))
                     .get(0);
             // The copy has the transactions that this server has not logged too.
             binlogState = unloggedGtids
@@ -259,7 +261,8 @@ public final class BackupServer implements AutoCloseable {
                     LockSupport.parkNanos(stream.available() > 0 ? 0 : IDLE_POLL_NANOS);
                 }
             }
-            int exitCode = ServerCommands.await(process, "mariadb-backup", System.nanoTime() + COMMAND_TIMEOUT_NANOS);
+            int exitCode = ServerCommands.await(
+                    process, "mariadb-backup", Deadline.after(COMMAND_TIMEOUT).nanos());
             if (exitCode != 0) {
                 throw new EngineException(
                         "mariadb-backup exited with code " + exitCode + ": " + ServerCommands.tail(errorLog));

@@ -27,6 +27,7 @@ import org.haarbiter.agent.engine.disk.ErrantDirectory;
 import org.haarbiter.agent.engine.mysql.client.BinlogEncryption;
 import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.settings.Credentials;
+import org.haarbiter.common.time.Deadline;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -128,7 +129,7 @@ public final class ErrantTransactionExporter {
      * @param serverId the server's id, used in the file name
      * @param logs the server's binary logs, oldest first
      */
-    public ErrantTransactions export(String serverId, List<Path> logs, Path directory, long deadlineNanos)
+    public ErrantTransactions export(String serverId, List<Path> logs, Path directory, Deadline deadline)
             throws EngineException {
         Path file = directory.resolve("errant-" + serverId + "-" + digest(selection.key()) + ".sql");
         Path partialFile = directory.resolve(file.getFileName() + ".part");
@@ -136,12 +137,11 @@ public final class ErrantTransactionExporter {
             if (!Files.exists(file)) {
                 ErrantDirectory.measure(directory).prepareSave();
                 Path program = tools.find(selection.program());
-                int first = firstRelevantLog(program, logs, deadlineNanos);
-                Summary written =
-                        write(program, serverId, logs.subList(first, logs.size()), partialFile, deadlineNanos);
+                int first = firstRelevantLog(program, logs, deadline);
+                Summary written = write(program, serverId, logs.subList(first, logs.size()), partialFile, deadline);
                 for (int step = 1; first > 0 && selection.mayBeInEarlierLog(written); step *= 2) {
                     first = Math.max(0, first - step);
-                    written = write(program, serverId, logs.subList(first, logs.size()), partialFile, deadlineNanos);
+                    written = write(program, serverId, logs.subList(first, logs.size()), partialFile, deadline);
                 }
                 selection.verifiedPositions(written);
                 DurableFiles.syncFile(partialFile);
@@ -159,7 +159,7 @@ public final class ErrantTransactionExporter {
     }
 
     /** Replaces the file with the selected transactions of these logs. */
-    private Summary write(Path program, String serverId, List<Path> logs, Path partialFile, long deadlineNanos)
+    private Summary write(Path program, String serverId, List<Path> logs, Path partialFile, Deadline deadline)
             throws EngineException, IOException {
         Files.deleteIfExists(partialFile);
         Files.createFile(partialFile, FILE_PERMISSIONS);
@@ -168,7 +168,7 @@ public final class ErrantTransactionExporter {
                 "# Transactions of server " + serverId + " that the primary didn't have: " + selection.key() + "\n",
                 StandardCharsets.UTF_8,
                 StandardOpenOption.APPEND);
-        print(OPERATION, program, selection.options(), logs, partialFile, deadlineNanos);
+        print(OPERATION, program, selection.options(), logs, partialFile, deadline);
         return summarize(partialFile);
     }
 
@@ -178,13 +178,13 @@ public final class ErrantTransactionExporter {
      * @param logs one log, or all from one of them to the newest
      */
     private void print(
-            String operation, Path program, List<String> options, List<Path> logs, Path output, long deadlineNanos)
+            String operation, Path program, List<String> options, List<Path> logs, Path output, Deadline deadline)
             throws EngineException {
         List<String> command = new ArrayList<>(List.of(program.toString(), ExternalTools.NO_DEFAULTS));
         command.addAll(options);
         if (!needsServer(logs)) {
             logs.forEach(log -> command.add(log.toString()));
-            ExternalTools.run(operation, command, output, deadlineNanos);
+            ExternalTools.run(operation, command, output, deadline);
             return;
         }
         Login reader = login.get();
@@ -197,7 +197,7 @@ public final class ErrantTransactionExporter {
         }
         command.add(String.valueOf(logs.get(0).getFileName()));
         ExternalTools.run(
-                operation, command, Map.of("MYSQL_PWD", reader.account().password()), output, deadlineNanos);
+                operation, command, Map.of("MYSQL_PWD", reader.account().password()), output, deadline);
     }
 
     /** True if one of the logs is encrypted, or cannot be opened by the agent. */
@@ -216,8 +216,7 @@ public final class ErrantTransactionExporter {
     }
 
     /** The index of the newest log whose header lists no errant transaction; 0 if there is no such log. */
-    private int firstRelevantLog(Path program, List<Path> logs, long deadlineNanos)
-            throws EngineException, IOException {
+    private int firstRelevantLog(Path program, List<Path> logs, Deadline deadline) throws EngineException, IOException {
         for (int i = logs.size() - 1; i >= 0; i--) {
             Path output = ExternalTools.createTempFile("log");
             try {
@@ -227,7 +226,7 @@ public final class ErrantTransactionExporter {
                         HEADER_OPTIONS,
                         List.of(logs.get(i)),
                         output,
-                        deadlineNanos);
+                        deadline);
                 String previousGtids = selection.previousGtids(Files.readAllLines(output, StandardCharsets.ISO_8859_1));
                 if (previousGtids != null && selection.isDisjointFrom(previousGtids)) {
                     return i;

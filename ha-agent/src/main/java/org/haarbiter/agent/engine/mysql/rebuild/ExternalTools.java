@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -20,6 +21,7 @@ import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.ChildProcesses;
+import org.haarbiter.common.time.Deadline;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -31,7 +33,7 @@ public final class ExternalTools {
     static final String NO_DEFAULTS = "--no-defaults";
 
     private static final List<String> NICE = List.of("nice", "-n", "39");
-    private static final long VERSION_TIMEOUT_NANOS = 10_000_000_000L;
+    private static final Duration VERSION_TIMEOUT = Duration.ofSeconds(10);
 
     private final @Nullable Path directory;
     private final SqlDialect dialect;
@@ -117,7 +119,9 @@ public final class ExternalTools {
                     .redirectErrorStream(true)
                     .redirectOutput(output.toFile()));
             ServerCommands.await(
-                    process, program.getFileName() + " --version", System.nanoTime() + VERSION_TIMEOUT_NANOS);
+                    process,
+                    program.getFileName() + " --version",
+                    Deadline.after(VERSION_TIMEOUT).nanos());
             return Files.readString(output, StandardCharsets.ISO_8859_1).strip();
         } catch (IOException e) {
             return ErrorText.of(e);
@@ -145,14 +149,14 @@ public final class ExternalTools {
      *
      * @throws EngineException if the command times out, or if it fails, with the tail of its error output
      */
-    public static void run(String operation, List<String> command, Path output, long deadlineNanos)
+    public static void run(String operation, List<String> command, Path output, Deadline deadline)
             throws EngineException {
-        run(operation, command, Map.of(), output, deadlineNanos);
+        run(operation, command, Map.of(), output, deadline);
     }
 
     /** The same with additional environment variables, which other users cannot see. */
     static void run(
-            String operation, List<String> command, Map<String, String> environment, Path output, long deadlineNanos)
+            String operation, List<String> command, Map<String, String> environment, Path output, Deadline deadline)
             throws EngineException {
         Path errorLog = createTempFile("stderr");
         String name = String.valueOf(Path.of(command.get(0)).getFileName());
@@ -163,7 +167,7 @@ public final class ExternalTools {
                             ProcessBuilder.Redirect.from(Path.of("/dev/null").toFile()))
                     .redirectOutput(ProcessBuilder.Redirect.appendTo(output.toFile()))
                     .redirectError(errorLog.toFile()));
-            int exitCode = ServerCommands.await(process, operation + ": " + name, deadlineNanos);
+            int exitCode = ServerCommands.await(process, operation + ": " + name, deadline.nanos());
             if (exitCode != 0) {
                 throw new EngineException(operation + ": " + name + " exited with code " + exitCode + ": "
                         + ServerCommands.tail(errorLog));

@@ -8,6 +8,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
@@ -32,6 +33,7 @@ import org.haarbiter.common.model.position.MariadbGtidSet;
 import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.ChildProcesses;
 import org.haarbiter.common.os.DaemonThreads;
+import org.haarbiter.common.time.Deadline;
 import org.haarbiter.common.tls.TlsContext;
 import org.haarbiter.common.tls.TlsSettings;
 import org.jspecify.annotations.Nullable;
@@ -47,8 +49,8 @@ import org.slf4j.LoggerFactory;
 public final class MariadbBackupRestore {
     private static final Logger LOG = LoggerFactory.getLogger(MariadbBackupRestore.class);
 
-    private static final long STATEMENT_TIMEOUT_NANOS = 10_000_000_000L;
-    private static final long STOP_TIMEOUT_NANOS = 120_000_000_000L;
+    private static final Duration STATEMENT_TIMEOUT = Duration.ofSeconds(10);
+    private static final Duration STOP_TIMEOUT = Duration.ofMinutes(2);
     private static final long POLL_NANOS = 100_000_000;
     private static final long PROGRESS_INTERVAL_NANOS = 500_000_000;
     private static final long PROGRESS_INTERVAL_BYTES = 1 << 24;
@@ -67,7 +69,7 @@ public final class MariadbBackupRestore {
 
     private final @Nullable TlsContext tls;
     private final ProgressListener progress;
-    private final long deadline;
+    private final Deadline deadline;
     private final String operation;
     private final Path dataDirectory;
 
@@ -81,7 +83,7 @@ public final class MariadbBackupRestore {
             RebuildOptions options,
             @Nullable TlsContext tls,
             ProgressListener progress,
-            long deadlineNanos) {
+            Deadline deadline) {
         this.rebuilds = rebuilds;
         this.unloggedGtids = unloggedGtids;
         this.local = rebuilds.local();
@@ -90,7 +92,7 @@ public final class MariadbBackupRestore {
         this.options = options;
         this.tls = tls;
         this.progress = progress;
-        this.deadline = deadlineNanos;
+        this.deadline = deadline;
         this.operation = "rebuilding from " + donor;
         this.dataDirectory = settings.dataDirectory();
         this.unmanagedChannels = rebuilds.unmanagedChannels().current();
@@ -172,7 +174,7 @@ public final class MariadbBackupRestore {
             progress.onProgress("RESTART", header.bytes, header.bytes);
             stopServer(stopCommand);
             directory.replace();
-            ServerCommands.run(operation + ": server.start-command", startCommand, "", deadline);
+            ServerCommands.run(operation + ": server.start-command", startCommand, "", deadline.nanos());
             finish(header.binlogState, position, directory.oldData());
         } catch (IOException e) {
             throw failure(ErrorText.of(e), e);
@@ -232,10 +234,10 @@ public final class MariadbBackupRestore {
 
     /** The size and binary log state that a donor sends before the backup. */
     private record BackupHeader(long bytes, String binlogState) {
-        static BackupHeader read(BackupConnection connection, long deadline) throws IOException, EngineException {
+        static BackupHeader read(BackupConnection connection, Deadline deadline) throws IOException, EngineException {
             byte[] payload = new byte[BackupConnection.MAX_FRAME_BYTES];
             long bytes = 0;
-            while (System.nanoTime() - deadline < 0) {
+            while (!deadline.hasPassed()) {
                 BackupConnection.Frame frame = connection.receive(payload);
                 String text = BackupConnection.text(payload, frame);
                 switch (frame.kind()) {
@@ -271,7 +273,7 @@ public final class MariadbBackupRestore {
                 }
                 throw e;
             }
-            int exitCode = ServerCommands.await(extractor, operation + ": mbstream", deadline);
+            int exitCode = ServerCommands.await(extractor, operation + ": mbstream", deadline.nanos());
             if (exitCode != 0) {
                 throw new IOException("mbstream exited with code " + exitCode + ": " + ServerCommands.tail(errorLog));
             }
@@ -339,10 +341,10 @@ public final class MariadbBackupRestore {
         private final CountDownLatch cancelled = new CountDownLatch(1);
         private volatile boolean expired;
 
-        DeadlineTimer(long deadline, Process process, BackupConnection connection) {
+        DeadlineTimer(Deadline deadline, Process process, BackupConnection connection) {
             Thread thread = DaemonThreads.create("restore-timeout", () -> {
                 try {
-                    if (!cancelled.await(Math.max(0, deadline - System.nanoTime()), TimeUnit.NANOSECONDS)) {
+                    if (!cancelled.await(Math.max(0, deadline.remaining().toNanos()), TimeUnit.NANOSECONDS)) {
                         expired = true;
                         process.destroyForcibly();
                         connection.close();
@@ -390,10 +392,10 @@ public final class MariadbBackupRestore {
             return;
         }
         LOG.warn("{}: stopping the server", operation);
-        ServerCommands.run(operation + ": server.stop-command", command, "", deadline);
-        long stopDeadline = Math.min(deadline, System.nanoTime() + STOP_TIMEOUT_NANOS);
+        ServerCommands.run(operation + ": server.stop-command", command, "", deadline.nanos());
+        Deadline stopDeadline = deadline.atMost(STOP_TIMEOUT);
         while (local.isRunning()) {
-            if (System.nanoTime() - stopDeadline >= 0) {
+            if (stopDeadline.hasPassed()) {
                 throw new EngineException(operation + ": the server is still running after server.stop-command");
             }
             LockSupport.parkNanos(POLL_NANOS);
@@ -416,7 +418,7 @@ public final class MariadbBackupRestore {
                 session.run(statements, deadline);
                 break;
             } catch (MysqlException e) {
-                if (e.kind() != MysqlException.Kind.CONNECTION_LOST || System.nanoTime() - deadline >= 0) {
+                if (e.kind() != MysqlException.Kind.CONNECTION_LOST || deadline.hasPassed()) {
                     throw rebuilds.commands().failure(operation, e);
                 }
                 // Its supervisor restarts it.
@@ -434,7 +436,7 @@ public final class MariadbBackupRestore {
                 return local.openSession(statementDeadline());
             } catch (MysqlException e) {
                 String failure = detector.check(local.locator());
-                if (failure != null || System.nanoTime() - deadline >= 0) {
+                if (failure != null || deadline.hasPassed()) {
                     throw new EngineException(
                             operation + ": the server does not respond after starting with the restored data ("
                                     + (failure != null ? failure : e.getMessage())
@@ -463,7 +465,7 @@ public final class MariadbBackupRestore {
         return Long.parseLong(gtid.split("-", -1)[field]);
     }
 
-    private static long statementDeadline() {
-        return System.nanoTime() + STATEMENT_TIMEOUT_NANOS;
+    private static Deadline statementDeadline() {
+        return Deadline.after(STATEMENT_TIMEOUT);
     }
 }

@@ -10,6 +10,7 @@ import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.disk.DurableFiles;
 import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.common.model.text.ErrorText;
+import org.haarbiter.common.time.Deadline;
 
 /**
  * A MariaDB data directory during a restore. All changes are made as the directory's owner. Root would follow symbolic
@@ -41,7 +42,7 @@ final class MariadbDataDirectory {
     private final Path incoming;
     private final Path oldData;
     private final String operation;
-    private final long deadline;
+    private final Deadline deadline;
     private final List<String> runAsOwner;
 
     /**
@@ -49,12 +50,12 @@ final class MariadbDataDirectory {
      *
      * @param operation the text that begins each failure message
      */
-    MariadbDataDirectory(Path data, ExternalTools tools, String operation, long deadlineNanos) throws EngineException {
+    MariadbDataDirectory(Path data, ExternalTools tools, String operation, Deadline deadline) throws EngineException {
         this.data = data;
         this.incoming = data.resolve(AGENT_PREFIX + "incoming");
         this.oldData = data.resolve(AGENT_PREFIX + "old-data");
         this.operation = operation;
-        this.deadline = deadlineNanos;
+        this.deadline = deadline;
         try {
             Object user = Files.getAttribute(data, "unix:uid");
             this.runAsOwner = user.equals(ServerProcess.effectiveUid())

@@ -2,6 +2,7 @@ package org.haarbiter.agent.engine.mysql.rebuild;
 
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.agent.engine.EngineException;
@@ -23,6 +24,7 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.position.MysqlGtidSet;
 import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.settings.Credentials;
+import org.haarbiter.common.time.Deadline;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -36,8 +38,8 @@ public final class MysqlClone {
     private static final Logger LOG = LoggerFactory.getLogger(MysqlClone.class);
 
     private static final long POLL_NANOS = 500_000_000;
-    private static final long PROGRESS_TIMEOUT_NANOS = 2_000_000_000L;
-    private static final long STATEMENT_TIMEOUT_NANOS = 10_000_000_000L;
+    private static final Duration PROGRESS_TIMEOUT = Duration.ofSeconds(2);
+    private static final Duration STATEMENT_TIMEOUT = Duration.ofSeconds(10);
 
     /**
      * A clone that stalls for this long is aborted. The server itself retries a failed donor for 5 minutes (MySQL 9.7).
@@ -48,7 +50,7 @@ public final class MysqlClone {
      * The time to wait for a killed clone statement. The server notices the kill only between two attempts to reach the donor, 5 s
      * apart.
      */
-    private static final long KILL_TIMEOUT_NANOS = 30_000_000_000L;
+    private static final Duration KILL_TIMEOUT = Duration.ofSeconds(30);
 
     /**
      * How long the agent waits for a supervisor to restart the server after a clone, before it starts the server
@@ -78,7 +80,7 @@ public final class MysqlClone {
     private final CloneBandwidthRecord bandwidth;
 
     private final ProgressListener progress;
-    private final long deadline;
+    private final Deadline deadline;
     private final String operation;
 
     /** The channels that an operator has configured to external sources. */
@@ -95,10 +97,10 @@ public final class MysqlClone {
     /** The changes to replication that a clone requires of the engine. */
     public interface ReplicationControl {
         /** Stops replication permanently. Only for a server whose data is about to be replaced. */
-        void stopReplicationIfAny(String operation, long deadline) throws EngineException;
+        void stopReplicationIfAny(String operation, Deadline deadline) throws EngineException;
 
         /** Resets all channels, whose settings were cloned from the donor. */
-        void resetAllChannels(MysqlConnection session, long deadline) throws MysqlException;
+        void resetAllChannels(MysqlConnection session, Deadline deadline) throws MysqlException;
     }
 
     /**
@@ -130,7 +132,7 @@ public final class MysqlClone {
             HostPort donor,
             RebuildOptions options,
             ProgressListener progress,
-            long deadlineNanos) {
+            Deadline deadline) {
         this.rebuilds = rebuilds;
         this.local = rebuilds.local();
         this.replication = replication;
@@ -139,7 +141,7 @@ public final class MysqlClone {
         this.options = options;
         this.bandwidth = new CloneBandwidthRecord(settings.rebuild().stateDirectory());
         this.progress = progress;
-        this.deadline = deadlineNanos;
+        this.deadline = deadline;
         this.operation = "rebuilding from " + donor;
         this.unmanagedChannels = rebuilds.unmanagedChannels().current();
     }
@@ -305,7 +307,7 @@ public final class MysqlClone {
         long lastBytes = -1;
         while (true) {
             try {
-                session.await(System.nanoTime() + POLL_NANOS);
+                session.await(Deadline.after(Duration.ofNanos(POLL_NANOS)));
                 return;
             } catch (MysqlException e) {
                 if (e.kind() == MysqlException.Kind.CONNECTION_LOST || e.code() == NO_SUPERVISOR) {
@@ -328,7 +330,7 @@ public final class MysqlClone {
                 throw abort(
                         session, "no data received from the donor for " + STALL_TIMEOUT_NANOS / 1_000_000_000 + " s");
             }
-            if (now - deadline >= 0) {
+            if (deadline.hasPassed()) {
                 throw abort(session, "the clone timed out");
             }
         }
@@ -342,9 +344,9 @@ public final class MysqlClone {
 
     /** The clone's progress; null if the server doesn't report it, such as while it restarts. */
     private @Nullable Stage readStage() {
-        try (MysqlConnection session = local.openSession(System.nanoTime() + PROGRESS_TIMEOUT_NANOS)) {
-            QueryResult stages = session.run(STAGES_SQL, System.nanoTime() + PROGRESS_TIMEOUT_NANOS)
-                    .get(0);
+        try (MysqlConnection session = local.openSession(Deadline.after(PROGRESS_TIMEOUT))) {
+            QueryResult stages =
+                    session.run(STAGES_SQL, Deadline.after(PROGRESS_TIMEOUT)).get(0);
             String name = "CLONE";
             long doneBytes = 0;
             long totalBytes = 0;
@@ -364,7 +366,7 @@ public final class MysqlClone {
         LOG.warn("{}: {}: aborting the clone", operation, reason);
         try (MysqlConnection killSession = local.openSession(statementDeadline())) {
             killSession.run("KILL QUERY " + session.connectionId(), statementDeadline());
-            session.await(System.nanoTime() + KILL_TIMEOUT_NANOS);
+            session.await(Deadline.after(KILL_TIMEOUT));
             return handleFailure(reason);
         } catch (MysqlException e) {
             return switch (e.kind()) {
@@ -476,7 +478,7 @@ public final class MysqlClone {
         boolean startRequested = false;
         String lastError = "the old process is still running";
         StartFailureDetector detector = new StartFailureDetector(System.nanoTime());
-        while (System.nanoTime() - deadline < 0) {
+        while (!deadline.hasPassed()) {
             try {
                 MysqlConnection session = connect();
                 boolean isNewProcess = false;
@@ -517,7 +519,7 @@ public final class MysqlClone {
         if (command == null) {
             LOG.warn("{}: no supervisor has restarted the server, and server.start-command is not set", operation);
         } else {
-            ServerCommands.run(operation + ": server.start-command", command, "", deadline);
+            ServerCommands.run(operation + ": server.start-command", command, "", deadline.nanos());
         }
     }
 
@@ -529,7 +531,7 @@ public final class MysqlClone {
         return local.openSession(statementDeadline());
     }
 
-    private static long statementDeadline() {
-        return System.nanoTime() + STATEMENT_TIMEOUT_NANOS;
+    private static Deadline statementDeadline() {
+        return Deadline.after(STATEMENT_TIMEOUT);
     }
 }

@@ -25,6 +25,7 @@ import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.model.text.ErrorText;
+import org.haarbiter.common.time.Deadline;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -36,7 +37,7 @@ import org.slf4j.LoggerFactory;
 public final class RebuildCoordinator {
     private static final Logger LOG = LoggerFactory.getLogger(RebuildCoordinator.class);
 
-    private static final long GRANTS_TIMEOUT_NANOS = 2_000_000_000;
+    private static final Duration GRANTS_TIMEOUT = Duration.ofSeconds(2);
     private static final Pattern READS_LOGS = Pattern.compile("REPLICATION SLAVE(,| ON)|ALL PRIVILEGES ON \\*");
 
     private final LocalServer local;
@@ -52,7 +53,7 @@ public final class RebuildCoordinator {
     /** An engine's way to replace the data. It writes the marker before it destroys anything, and removes the marker last. */
     @FunctionalInterface
     public interface Procedure {
-        void replaceData(long deadlineNanos) throws EngineException;
+        void replaceData(Deadline deadline) throws EngineException;
     }
 
     public RebuildCoordinator(LocalServer local, CommandRunner commands, UnmanagedChannels unmanagedChannels) {
@@ -89,7 +90,7 @@ public final class RebuildCoordinator {
      * @throws EngineException if it fails, if the donor is this server, or if another rebuild is running
      */
     public void rebuild(Procedure procedure, HostPort donor, Duration timeout) throws EngineException {
-        long deadline = System.nanoTime() + timeout.toNanos();
+        Deadline deadline = Deadline.after(timeout);
         if (donor.equals(local.settings().address())) {
             throw new EngineException("rebuilding from " + donor + ": the donor is this server itself");
         }
@@ -200,7 +201,7 @@ public final class RebuildCoordinator {
     }
 
     private boolean agentCanReadLogs() {
-        long deadline = System.nanoTime() + GRANTS_TIMEOUT_NANOS;
+        Deadline deadline = Deadline.after(GRANTS_TIMEOUT);
         try (MysqlConnection session = local.openSession(deadline)) {
             QueryResult grants = session.run("SHOW GRANTS", deadline).get(0);
             return IntStream.range(0, grants.size())
@@ -212,8 +213,8 @@ public final class RebuildCoordinator {
     }
 
     /** Exports everything that the server has logged since its binary log was reset; null if there is nothing. */
-    public @Nullable ErrantTransactions exportResetLogs(String serverId, List<Path> logs, Path directory, long deadline)
-            throws EngineException {
+    public @Nullable ErrantTransactions exportResetLogs(
+            String serverId, List<Path> logs, Path directory, Deadline deadline) throws EngineException {
         Path newest = logs.get(logs.size() - 1);
         String lastWrite;
         try {

@@ -2,6 +2,7 @@ package org.haarbiter.agent.engine.mysql.relaylog;
 
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Objects;
 import java.util.UUID;
 import java.util.concurrent.ExecutionException;
@@ -17,6 +18,7 @@ import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonThreads;
+import org.haarbiter.common.time.Deadline;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -28,7 +30,7 @@ import org.slf4j.LoggerFactory;
  * restart or a storage failure. An outdated or missing state file only begins a new generation too early, unless it claims
  * that the server flushes every event. So that claim is stored only after a flush, and withdrawn before replication starts.
  *
- * <p>Thread-safe. Its own thread does all writing, which may block forever. Deadlines are values of {@link System#nanoTime}.
+ * <p>Thread-safe. Its own thread does all writing, which may block forever.
  */
 public final class RelayLogFlusher implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(RelayLogFlusher.class);
@@ -130,7 +132,7 @@ public final class RelayLogFlusher implements AutoCloseable {
      *
      * @throws EngineException if the deadline passes, or the state file cannot be corrected
      */
-    public void beforeReplication(long deadline) throws EngineException {
+    public void beforeReplication(Deadline deadline) throws EngineException {
         if (mayBeTorn) {
             await("repairing the relay log", this::trim, deadline);
         }
@@ -144,7 +146,7 @@ public final class RelayLogFlusher implements AutoCloseable {
      *
      * @throws EngineException if the deadline passes, or the files cannot be flushed
      */
-    public void flush(long deadline) throws EngineException {
+    public void flush(Deadline deadline) throws EngineException {
         if (!current.synced()) {
             await("flushing the relay log", () -> flushFiles(Objects.requireNonNull(files), true), deadline);
         }
@@ -155,7 +157,7 @@ public final class RelayLogFlusher implements AutoCloseable {
      *
      * @throws EngineException if that cannot be stored before the deadline
      */
-    public void distrust(long deadline) throws EngineException {
+    public void distrust(Deadline deadline) throws EngineException {
         beginGeneration();
         await("updating " + stateFile, this::store, deadline);
     }
@@ -168,14 +170,14 @@ public final class RelayLogFlusher implements AutoCloseable {
         void run() throws IOException;
     }
 
-    private void await(String operation, DiskTask task, long deadline) throws EngineException {
+    private void await(String operation, DiskTask task, Deadline deadline) throws EngineException {
         try {
             Future<?> result = executor.submit(() -> {
                 task.run();
                 return null;
             });
             try {
-                result.get(deadline - System.nanoTime(), TimeUnit.NANOSECONDS);
+                result.get(deadline.remaining().toNanos(), TimeUnit.NANOSECONDS);
             } finally {
                 result.cancel(false);
             }
@@ -277,7 +279,7 @@ public final class RelayLogFlusher implements AutoCloseable {
     public void close() {
         try {
             if (adopted.getAsBoolean() && !current.equals(stored)) {
-                await("updating " + stateFile, this::store, System.nanoTime() + TimeUnit.SECONDS.toNanos(1));
+                await("updating " + stateFile, this::store, Deadline.after(Duration.ofSeconds(1)));
             }
         } catch (EngineException e) {
             LOG.warn("{}", e.getMessage());

@@ -1,5 +1,6 @@
 package org.haarbiter.agent.engine.mysql.replication;
 
+import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -8,7 +9,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ApplierStallDetector {
     /** How long the applier may wait for readers before they are disconnected. */
-    public static final long STALL_TIMEOUT_NANOS = 1_000_000_000;
+    public static final Duration STALL_TIMEOUT = Duration.ofSeconds(1);
 
     private static final long REPEAT_INTERVAL_NANOS = 10_000_000_000L;
 
@@ -25,11 +26,11 @@ public final class ApplierStallDetector {
             lastApplied = applied;
             sinceNanos = nowNanos;
         }
-        if (nowNanos - sinceNanos < STALL_TIMEOUT_NANOS) {
+        if (nowNanos - sinceNanos < STALL_TIMEOUT.toNanos()) {
             return false;
         }
         // Repeat later, because readers may reconnect. Not too soon: the cause may also be one large transaction.
-        sinceNanos = nowNanos + REPEAT_INTERVAL_NANOS - STALL_TIMEOUT_NANOS;
+        sinceNanos = nowNanos + REPEAT_INTERVAL_NANOS - STALL_TIMEOUT.toNanos();
         return true;
     }
 }

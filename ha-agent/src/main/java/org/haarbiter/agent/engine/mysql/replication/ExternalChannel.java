@@ -8,6 +8,7 @@ import org.haarbiter.agent.engine.mysql.client.ReconnectingMysqlConnection;
 import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.time.Deadline;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -17,7 +18,7 @@ import org.slf4j.LoggerFactory;
  * ignores read_only, so on a former primary it would create errant transactions. The position needs no transfer: the
  * source's GTIDs reach every member through the group's own replication.
  *
- * <p>Without that setting every method does nothing. Deadlines are {@link System#nanoTime} values. Thread-safe: all
+ * <p>Without that setting every method does nothing. Thread-safe: all
  * statements use one session, so a stop cannot overtake a start.
  */
 public final class ExternalChannel implements AutoCloseable {
@@ -77,7 +78,7 @@ public final class ExternalChannel implements AutoCloseable {
      * Stops the applier, and keeps it stopped until {@link #resume}. After a timeout the server continues with the
      * stop if the statement was sent; otherwise {@link #reconcile} makes up for it.
      */
-    public void suspend(ServerProcess server, long deadline) throws MysqlException {
+    public void suspend(ServerProcess server, Deadline deadline) throws MysqlException {
         suspended = true;
         if (settings == null || absentFrom == server) {
             return;
@@ -100,7 +101,7 @@ public final class ExternalChannel implements AutoCloseable {
      *
      * @return true if the channel existed
      */
-    public boolean remove(ServerProcess server, long deadline) throws MysqlException {
+    public boolean remove(ServerProcess server, Deadline deadline) throws MysqlException {
         suspended = true;
         return settings != null
                 && absentFrom != server
@@ -113,7 +114,7 @@ public final class ExternalChannel implements AutoCloseable {
      * @param hasSource true if the server has a source in its group, as it has until its promotion is finished
      * @throws MysqlException after a timeout or a lost connection; a rejection becomes the {@link #problem}
      */
-    public void reconcile(ServerProcess server, boolean hasSource, long deadline) throws MysqlException {
+    public void reconcile(ServerProcess server, boolean hasSource, Deadline deadline) throws MysqlException {
         ExternalChannelSettings channel = settings;
         if (channel == null) {
             return;
@@ -151,7 +152,7 @@ public final class ExternalChannel implements AutoCloseable {
         }
     }
 
-    private boolean delete(MysqlConnection session, ServerProcess server, long deadline) throws MysqlException {
+    private boolean delete(MysqlConnection session, ServerProcess server, Deadline deadline) throws MysqlException {
         boolean existed = exists(session, deadline);
         if (existed) {
             started = false;
@@ -166,7 +167,7 @@ public final class ExternalChannel implements AutoCloseable {
         return dialect.stopApplierSql(name) + ";" + dialect.stopReceiverSql(name);
     }
 
-    private boolean exists(MysqlConnection session, long deadline) throws MysqlException {
+    private boolean exists(MysqlConnection session, Deadline deadline) throws MysqlException {
         return dialect.parseChannels(session.run(dialect.listSql(), deadline).get(0)).stream()
                 .anyMatch(channel -> channel.name().equals(name));
     }

@@ -5,6 +5,7 @@ import org.haarbiter.agent.engine.mysql.client.CommandRunner;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
 import org.haarbiter.common.model.position.MariadbGtidSet;
+import org.haarbiter.common.time.Deadline;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -21,7 +22,7 @@ public final class MariadbDelay {
     /** Stops the receiver thread, even if its source does not respond. */
     @FunctionalInterface
     public interface ReceiverControl {
-        void stop(String operation, long deadline) throws EngineException;
+        void stop(String operation, Deadline deadline) throws EngineException;
     }
 
     private MariadbDelay() {}
@@ -37,7 +38,7 @@ public final class MariadbDelay {
             ReceiverControl receiver,
             MariadbGtidSet applied,
             MariadbGtidSet target,
-            long deadline)
+            Deadline deadline)
             throws EngineException {
         QueryResult status =
                 commands.run(OPERATION, "SHOW SLAVE STATUS", deadline).get(0);
@@ -65,14 +66,14 @@ public final class MariadbDelay {
      * True for a delayed replica. It need not apply its relay log before it is repointed: the candidate has all those
      * transactions and sends them again.
      */
-    public static boolean isDelayed(CommandRunner commands, long deadline) throws EngineException {
+    public static boolean isDelayed(CommandRunner commands, Deadline deadline) throws EngineException {
         QueryResult status =
                 commands.run(OPERATION, "SHOW SLAVE STATUS", deadline).get(0);
         return !status.isEmpty() && status.number(0, "SQL_Delay", 0) > 0;
     }
 
     /** Switches a server that has applied everything back to GTIDs. The rest of its relay log is dropped. */
-    public static void switchToGtid(CommandRunner commands, long deadline) throws EngineException {
+    public static void switchToGtid(CommandRunner commands, Deadline deadline) throws EngineException {
         commands.run(OPERATION, "STOP SLAVE SQL_THREAD;CHANGE MASTER TO MASTER_USE_GTID=slave_pos", deadline);
     }
 }

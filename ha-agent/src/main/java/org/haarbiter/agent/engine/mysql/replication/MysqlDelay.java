@@ -3,6 +3,7 @@ package org.haarbiter.agent.engine.mysql.replication;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.mysql.client.CommandRunner;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
+import org.haarbiter.common.time.Deadline;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -34,7 +35,7 @@ public final class MysqlDelay {
      *
      * @param status a recent replication status
      */
-    public static void remove(CommandRunner commands, ReplicaStatus status, long deadline) throws EngineException {
+    public static void remove(CommandRunner commands, ReplicaStatus status, Deadline deadline) throws EngineException {
         String operation = "removing the replication delay";
         long seconds = delaySeconds(commands.run(operation, DELAY_SQL, deadline).get(0));
         if (seconds <= 0) {

@@ -11,6 +11,7 @@ import org.haarbiter.agent.engine.mysql.client.SqlDialect;
 import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.common.model.report.ReplicaConnections;
 import org.haarbiter.common.model.report.ReplicaConnections.Connection;
+import org.haarbiter.common.time.Deadline;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -74,7 +75,7 @@ public final class ReplicaConnectionReader {
      * @throws MysqlException if the server does not respond; for its errors see {@link #lastError}
      */
     public void refresh(
-            ReconnectingMysqlConnection connection, ServerProcess server, int semiSyncClients, long deadline)
+            ReconnectingMysqlConnection connection, ServerProcess server, int semiSyncClients, Deadline deadline)
             throws MysqlException {
         if (semiSyncClients != clients || !server.instance().equals(instance)) {
             instance = server.instance();
@@ -161,8 +162,8 @@ public final class ReplicaConnectionReader {
                 : ReplicaConnections.of(syncReplicas, connections);
     }
 
-    private ReplicaConnections readMariadb(ReconnectingMysqlConnection connection, ServerProcess server, long deadline)
-            throws MysqlException {
+    private ReplicaConnections readMariadb(
+            ReconnectingMysqlConnection connection, ServerProcess server, Deadline deadline) throws MysqlException {
         List<QueryResult> results = connection.run(server, MARIADB_SQL, deadline);
         QueryResult registered = results.get(1);
         long syncReplicas = Math.min(

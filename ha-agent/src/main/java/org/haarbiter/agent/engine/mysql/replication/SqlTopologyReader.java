@@ -17,6 +17,7 @@ import org.haarbiter.common.model.position.MariadbGtidSet;
 import org.haarbiter.common.model.position.MysqlGtidSet;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.common.model.text.TextSanitizer;
+import org.haarbiter.common.time.Deadline;
 import org.jspecify.annotations.Nullable;
 
 /** Reads a server's source and replicas, without relying on {@code report_host}. Stateless. */
@@ -30,8 +31,9 @@ public final class SqlTopologyReader {
 
     private SqlTopologyReader() {}
 
-    /** Queries the server that was reached at this address, before the deadline ({@link System#nanoTime}). */
-    public static TopologyNode read(HostPort address, MysqlConnection session, long deadline) throws MysqlException {
+    /** Queries the server that was reached at this address, before the deadline. */
+    public static TopologyNode read(HostPort address, MysqlConnection session, Deadline deadline)
+            throws MysqlException {
         SqlDialect dialect = SqlDialect.ofVersion(session.serverVersion());
         boolean mysql = dialect == SqlDialect.MYSQL;
         List<QueryResult> results = session.run(
@@ -75,7 +77,7 @@ public final class SqlTopologyReader {
     }
 
     /** Empty without the privilege for it, which allows more than a monitoring account should have. */
-    private static QueryResult registeredReplicas(MysqlConnection session, boolean mysql, long deadline)
+    private static QueryResult registeredReplicas(MysqlConnection session, boolean mysql, Deadline deadline)
             throws MysqlException {
         try {
             return session.run(mysql ? "SHOW REPLICAS" : "SHOW SLAVE HOSTS", deadline)

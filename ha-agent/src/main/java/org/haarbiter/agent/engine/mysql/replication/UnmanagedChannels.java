@@ -12,6 +12,7 @@ import org.haarbiter.agent.engine.mysql.client.ReconnectingMysqlConnection;
 import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.time.Deadline;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -151,17 +152,17 @@ public final class UnmanagedChannels implements AutoCloseable {
      *
      * @param repair true to restart the affected receivers
      */
-    public void probe(ServerProcess server, boolean repair, long deadlineNanos) throws MysqlException {
+    public void probe(ServerProcess server, boolean repair, Deadline deadline) throws MysqlException {
         List<Channel> before = current;
         boolean restartAll = restartPending;
         restartPending = false;
         List<Channel> found = dialect.parseChannels(
-                connection.run(server, dialect.listSql(), deadlineNanos).get(0));
+                connection.run(server, dialect.listSql(), deadline).get(0));
         for (Channel channel : found) {
             boolean corruptEvent = !channel.receiverRunning() && CORRUPT_EVENT_ERRORS.contains(channel.errno());
             if (repair && (corruptEvent || (restartAll && channel.receiverRunning()))) {
-                connection.run(server, dialect.stopReceiverSql(channel.name()), deadlineNanos);
-                connection.run(server, dialect.startReceiverSql(channel.name()), deadlineNanos);
+                connection.run(server, dialect.stopReceiverSql(channel.name()), deadline);
+                connection.run(server, dialect.startReceiverSql(channel.name()), deadline);
                 LOG.info("channel {} from {}: restarted its receiver thread", channel.name(), channel.source());
             }
         }

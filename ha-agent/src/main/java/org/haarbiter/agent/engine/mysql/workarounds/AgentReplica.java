@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
@@ -16,6 +17,7 @@ import org.haarbiter.agent.engine.mysql.client.SourceTlsVerifier;
 import org.haarbiter.agent.engine.mysql.client.TcpSessions;
 import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.common.model.text.ErrorText;
+import org.haarbiter.common.time.Deadline;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -32,7 +34,7 @@ public final class AgentReplica {
     private static final String INIT_SQL = "SET @rpl_semi_sync_slave=1, @mariadb_slave_capability=4,"
             + " @master_binlog_checksum=@@global.binlog_checksum, @master_heartbeat_period=100000000";
 
-    private static final long DETACH_TIMEOUT_NANOS = 500_000_000;
+    private static final Duration DETACH_TIMEOUT = Duration.ofMillis(500);
 
     private static final int MAX_FAILURES = 3;
 
@@ -58,8 +60,8 @@ public final class AgentReplica {
      * The end of the binary log; null if the agent cannot acknowledge it, because it cannot see the file or {@linkplain #onKilled log in}.
      * SHOW MASTER STATUS would block behind waiting commits.
      */
-    public @Nullable LogPosition endOfLog(ReconnectingMysqlConnection connection, ServerProcess server, long deadline)
-            throws MysqlException {
+    public @Nullable LogPosition endOfLog(
+            ReconnectingMysqlConnection connection, ServerProcess server, Deadline deadline) throws MysqlException {
         if (disabled) {
             return null;
         }
@@ -84,7 +86,10 @@ public final class AgentReplica {
      * @param position a result of {@link #endOfLog}; null counts as a failure
      */
     public void acknowledge(
-            @Nullable LogPosition position, ReconnectingMysqlConnection connection, ServerProcess server, long deadline)
+            @Nullable LogPosition position,
+            ReconnectingMysqlConnection connection,
+            ServerProcess server,
+            Deadline deadline)
             throws MysqlException {
         try {
             if (position == null) {
@@ -119,7 +124,7 @@ public final class AgentReplica {
     }
 
     private void sendAck(
-            LogPosition position, ReconnectingMysqlConnection connection, ServerProcess server, long deadline)
+            LogPosition position, ReconnectingMysqlConnection connection, ServerProcess server, Deadline deadline)
             throws MysqlException {
         LOG.info("acknowledging the commits up to {}:{}", position.file(), position.offset());
         try (MysqlConnection session = connect(deadline)) {
@@ -145,7 +150,7 @@ public final class AgentReplica {
      * True if the agent can log in as a replica now, or lacks only a connection, which disconnecting the clients frees. Acknowledges
      * nothing, and a failure does not count for {@link #hasFailed}.
      */
-    public boolean mayConnect(long deadline) {
+    public boolean mayConnect(Deadline deadline) {
         try {
             connect(deadline).close();
             return true;
@@ -156,7 +161,7 @@ public final class AgentReplica {
     }
 
     /** Opens a replica's session. It uses TLS if the server offers it, because the account may require it. */
-    MysqlConnection connect(long deadline) throws MysqlException, IOException, GeneralSecurityException {
+    MysqlConnection connect(Deadline deadline) throws MysqlException, IOException, GeneralSecurityException {
         SourceTlsVerifier verifier = SourceTlsVerifier.of(local.channelTls().current(), true);
         MysqlConnection session = TcpSessions.open(
                 local.settings().address(),
@@ -176,7 +181,7 @@ public final class AgentReplica {
     static void detach(ReconnectingMysqlConnection connection, ServerProcess server, MysqlConnection session)
             throws MysqlException {
         try {
-            connection.run(server, "KILL " + session.connectionId(), System.nanoTime() + DETACH_TIMEOUT_NANOS);
+            connection.run(server, "KILL " + session.connectionId(), Deadline.after(DETACH_TIMEOUT));
         } catch (MysqlException e) {
             if (e.code() != MysqlException.NO_SUCH_SESSION) {
                 throw e;

@@ -12,6 +12,7 @@ import org.haarbiter.agent.engine.mysql.client.SqlDialect;
 import org.haarbiter.agent.engine.mysql.replication.ReplicaStatus;
 import org.haarbiter.agent.process.ConnectionReset;
 import org.haarbiter.agent.process.ServerProcess;
+import org.haarbiter.common.time.Deadline;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -87,7 +88,7 @@ final class BlockedCloneResolver implements AutoCloseable {
      * Re-enables semi-sync if this class disabled it. Call it before each probe, which must never report that transient
      * state.
      */
-    void restoreSemiSync(ReconnectingMysqlConnection connection, ServerProcess server, long deadline)
+    void restoreSemiSync(ReconnectingMysqlConnection connection, ServerProcess server, Deadline deadline)
             throws MysqlException {
         if (semiSyncDisabled) {
             enableSemiSync(connection, server, deadline);
@@ -111,7 +112,7 @@ final class BlockedCloneResolver implements AutoCloseable {
             ServerProcess server,
             ReplicaStatus status,
             long waitedMillis,
-            long deadline)
+            Deadline deadline)
             throws MysqlException {
         long nowNanos = System.nanoTime();
         if (status.semiSync().syncReplicas() >= status.semiSync().requiredAcks()) {
@@ -128,12 +129,12 @@ final class BlockedCloneResolver implements AutoCloseable {
             } else if (!lockHeld) {
                 LOG.warn(
                         "commits that wait for a semi-sync ack block a replica's rebuild: disconnecting their clients");
-                releaseCommits(connection, server, nowNanos + POLL_NANOS);
+                releaseCommits(connection, server, Deadline.atNanos(nowNanos + POLL_NANOS));
             }
         }
     }
 
-    private void releaseCommits(ReconnectingMysqlConnection connection, ServerProcess server, long deadline)
+    private void releaseCommits(ReconnectingMysqlConnection connection, ServerProcess server, Deadline deadline)
             throws MysqlException {
         try {
             if (dialect == SqlDialect.MYSQL) {
@@ -169,8 +170,8 @@ final class BlockedCloneResolver implements AutoCloseable {
         }
     }
 
-    private static boolean hasKilledWaiter(ReconnectingMysqlConnection connection, ServerProcess server, long deadline)
-            throws MysqlException {
+    private static boolean hasKilledWaiter(
+            ReconnectingMysqlConnection connection, ServerProcess server, Deadline deadline) throws MysqlException {
         return !connection.run(server, KILLED_WAITER_SQL, deadline).get(0).isEmpty();
     }
 
@@ -179,7 +180,7 @@ final class BlockedCloneResolver implements AutoCloseable {
      * meanwhile. The statement that re-enables semi-sync is sent first, so that the server runs it even if the agent
      * exits.
      */
-    private void releaseAllCommits(ReconnectingMysqlConnection connection, ServerProcess server, long deadline)
+    private void releaseAllCommits(ReconnectingMysqlConnection connection, ServerProcess server, Deadline deadline)
             throws MysqlException {
         lockConnection.withSession(server, deadline, session -> {
             if (!lockRequested) {
@@ -208,12 +209,12 @@ final class BlockedCloneResolver implements AutoCloseable {
      * case no commit needs to be released.
      */
     private boolean isLockBlocked(
-            ReconnectingMysqlConnection connection, ServerProcess server, MysqlConnection session, long deadline)
+            ReconnectingMysqlConnection connection, ServerProcess server, MysqlConnection session, Deadline deadline)
             throws MysqlException {
         String stateSql = "SELECT STATE FROM information_schema.PROCESSLIST WHERE ID=" + session.connectionId();
         while (true) {
             try {
-                session.await(System.nanoTime());
+                session.await(Deadline.now());
                 lockHeld = true;
                 return false;
             } catch (MysqlException e) {
@@ -226,14 +227,14 @@ final class BlockedCloneResolver implements AutoCloseable {
             if (!result.isEmpty() && result.text(0, 0).startsWith("Waiting for")) {
                 return true;
             }
-            if (System.nanoTime() - deadline >= 0) {
+            if (deadline.hasPassed()) {
                 throw MysqlException.timeout("the server has not started to acquire the lock");
             }
             LockSupport.parkNanos(1_000_000);
         }
     }
 
-    private void enableSemiSync(ReconnectingMysqlConnection connection, ServerProcess server, long deadline)
+    private void enableSemiSync(ReconnectingMysqlConnection connection, ServerProcess server, Deadline deadline)
             throws MysqlException {
         connection.run(server, plugins.translate(ENABLE_SEMI_SYNC), deadline);
         semiSyncDisabled = false;

@@ -14,6 +14,7 @@ import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.position.Position;
+import org.haarbiter.common.time.Deadline;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -101,7 +102,7 @@ public final class BlockedWriteResolver {
             ServerProcess server,
             Position applied,
             ReplicaStatus status,
-            long deadline)
+            Deadline deadline)
             throws MysqlException {
         adjustMaxConnections(connection, server, status, deadline);
         if (trackedPromotion != promotions.get()) {
@@ -118,7 +119,7 @@ public final class BlockedWriteResolver {
     }
 
     private void adjustMaxConnections(
-            ReconnectingMysqlConnection connection, ServerProcess server, ReplicaStatus status, long deadline)
+            ReconnectingMysqlConnection connection, ServerProcess server, ReplicaStatus status, Deadline deadline)
             throws MysqlException {
         boolean missingReplicas =
                 status.semiSync().syncReplicas() < status.semiSync().requiredAcks();
@@ -151,7 +152,7 @@ public final class BlockedWriteResolver {
             ServerProcess server,
             Position applied,
             ReplicaStatus status,
-            long deadline)
+            Deadline deadline)
             throws MysqlException {
         long nowNanos = System.nanoTime();
         if (promotedPosition != null && !promotedPosition.covers(applied)) {
@@ -183,19 +184,19 @@ public final class BlockedWriteResolver {
      *
      * @return the number of sessions killed
      */
-    int disconnectAll(ReconnectingMysqlConnection connection, ServerProcess server, long deadline)
+    int disconnectAll(ReconnectingMysqlConnection connection, ServerProcess server, Deadline deadline)
             throws MysqlException {
         return killSessions(connection, server, deadline, false, Set.of());
     }
 
     /** Kills client sessions, except those on the Unix socket. */
-    int disconnectRemote(ReconnectingMysqlConnection connection, ServerProcess server, long deadline)
+    int disconnectRemote(ReconnectingMysqlConnection connection, ServerProcess server, Deadline deadline)
             throws MysqlException {
         return killSessions(connection, server, deadline, true, Set.of());
     }
 
     /** As {@link #disconnectRemote}, but also exempts administrative accounts. Thread-safe. */
-    public int disconnectApplications(ReconnectingMysqlConnection connection, ServerProcess server, long deadline)
+    public int disconnectApplications(ReconnectingMysqlConnection connection, ServerProcess server, Deadline deadline)
             throws MysqlException {
         Set<String> exemptUsers = adminUsers(connection, server, deadline);
         // A session has no user until its login is complete, and may turn out to be a replica's.
@@ -204,7 +205,7 @@ public final class BlockedWriteResolver {
     }
 
     /** The user names of the administrative accounts, in a new set. */
-    static Set<String> adminUsers(ReconnectingMysqlConnection connection, ServerProcess server, long deadline)
+    static Set<String> adminUsers(ReconnectingMysqlConnection connection, ServerProcess server, Deadline deadline)
             throws MysqlException {
         QueryResult accounts =
                 connection.run(server, ADMIN_ACCOUNTS_SQL, deadline).get(0);
@@ -219,7 +220,7 @@ public final class BlockedWriteResolver {
     private int killSessions(
             ReconnectingMysqlConnection connection,
             ServerProcess server,
-            long deadline,
+            Deadline deadline,
             boolean remoteOnly,
             Set<String> exemptUsers)
             throws MysqlException {
@@ -237,7 +238,7 @@ public final class BlockedWriteResolver {
     }
 
     private static void killSessions(
-            List<Long> sessions, ReconnectingMysqlConnection connection, ServerProcess server, long deadline)
+            List<Long> sessions, ReconnectingMysqlConnection connection, ServerProcess server, Deadline deadline)
             throws MysqlException {
         for (long session : sessions) {
             try {

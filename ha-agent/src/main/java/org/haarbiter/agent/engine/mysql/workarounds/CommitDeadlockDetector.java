@@ -1,5 +1,6 @@
 package org.haarbiter.agent.engine.mysql.workarounds;
 
+import java.time.Duration;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
 import java.util.function.ToIntFunction;
@@ -7,6 +8,7 @@ import org.haarbiter.agent.engine.ServerTimeouts;
 import org.haarbiter.agent.engine.mysql.client.LocalServer;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.replication.ProbeResult;
+import org.haarbiter.common.time.Deadline;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -104,7 +106,8 @@ public final class CommitDeadlockDetector {
 
     private static boolean isLoginBlocked(LocalServer local) {
         try {
-            local.openSession(System.nanoTime() + local.settings().timeouts().probeTimeoutMillis() * 1_000_000L)
+            local.openSession(Deadline.after(
+                            Duration.ofMillis(local.settings().timeouts().probeTimeoutMillis())))
                     .close();
             return false;
         } catch (MysqlException e) {

@@ -9,6 +9,7 @@ import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.client.ReconnectingMysqlConnection;
 import org.haarbiter.agent.engine.mysql.replication.ReplicaStatus;
 import org.haarbiter.agent.process.ServerProcess;
+import org.haarbiter.common.time.Deadline;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -43,7 +44,7 @@ final class DeadDumpThreadKiller {
     }
 
     /** Evaluates a probe of a writable server. Sends no statement while all clients respond. */
-    void check(ReconnectingMysqlConnection connection, ServerProcess server, ReplicaStatus status, long deadline)
+    void check(ReconnectingMysqlConnection connection, ServerProcess server, ReplicaStatus status, Deadline deadline)
             throws MysqlException {
         long nowNanos = System.nanoTime();
         if (nowNanos - nextCheckNanos < 0) {

@@ -7,6 +7,7 @@ import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.position.Position;
+import org.haarbiter.common.time.Deadline;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -51,7 +52,7 @@ final class GlobalLockDetector {
             ServerProcess server,
             Position applied,
             boolean awaitingAcks,
-            long deadline)
+            Deadline deadline)
             throws MysqlException {
         long nowNanos = System.nanoTime();
         if (lastApplied == null || awaitingAcks || !lastApplied.covers(applied)) {

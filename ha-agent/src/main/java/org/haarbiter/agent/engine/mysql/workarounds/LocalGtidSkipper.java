@@ -6,6 +6,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.locks.LockSupport;
@@ -19,6 +20,7 @@ import org.haarbiter.agent.engine.mysql.rebuild.ExternalTools;
 import org.haarbiter.agent.engine.mysql.rebuild.MariadbErrantTransactions;
 import org.haarbiter.agent.engine.mysql.rebuild.RebuildCoordinator;
 import org.haarbiter.common.model.text.ErrorText;
+import org.haarbiter.common.time.Deadline;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -33,8 +35,8 @@ public final class LocalGtidSkipper {
 
     public static final int OUT_OF_ORDER = 1950;
 
-    private static final long TIMEOUT_NANOS = 10_000_000_000L;
-    private static final long SKIP_TIMEOUT_NANOS = 3_000_000_000L;
+    private static final Duration TIMEOUT = Duration.ofSeconds(10);
+    private static final Duration SKIP_TIMEOUT = Duration.ofSeconds(3);
     private static final long POLL_NANOS = 10_000_000;
     private static final long MAX_EXPORT_BYTES = 1 << 18;
 
@@ -57,7 +59,7 @@ public final class LocalGtidSkipper {
      */
     public static void skip(Path dataDirectory, RebuildCoordinator rebuilds, MysqlConnection session)
             throws MysqlException {
-        long deadline = System.nanoTime() + TIMEOUT_NANOS;
+        Deadline deadline = Deadline.after(TIMEOUT);
         List<QueryResult> results = session.run(
                 POSITIONS_SQL + ";SELECT @@global.server_id;SELECT @@global.log_bin_basename;SHOW BINARY LOGS",
                 deadline);
@@ -80,13 +82,13 @@ public final class LocalGtidSkipper {
         LOG.warn("restarting the applier: it stopped on local transactions ({}) that changed no data", errant.key());
         try {
             session.run("SET GLOBAL gtid_strict_mode=0;START SLAVE SQL_THREAD", deadline);
-            long skipDeadline = System.nanoTime() + SKIP_TIMEOUT_NANOS;
+            Deadline skipDeadline = Deadline.after(SKIP_TIMEOUT);
             while (session.run(POSITIONS_SQL, deadline).get(0).text(0, 0).equals(applied)
-                    && System.nanoTime() - skipDeadline < 0) {
+                    && !skipDeadline.hasPassed()) {
                 LockSupport.parkNanos(POLL_NANOS);
             }
         } finally {
-            session.run("SET GLOBAL gtid_strict_mode=1", System.nanoTime() + TIMEOUT_NANOS);
+            session.run("SET GLOBAL gtid_strict_mode=1", Deadline.after(TIMEOUT));
         }
     }
 
@@ -95,7 +97,7 @@ public final class LocalGtidSkipper {
             MariadbErrantTransactions errant,
             String serverId,
             List<Path> logs,
-            long deadline)
+            Deadline deadline)
             throws EngineException, IOException {
         Path directory = Files.createTempDirectory("ha-agent-local-gtids-");
         try {

@@ -11,6 +11,7 @@ import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
 import org.haarbiter.common.model.position.MariadbGtidSet;
 import org.haarbiter.common.model.position.Position;
+import org.haarbiter.common.time.Deadline;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -123,7 +124,7 @@ public final class MariadbRelayLogRecovery {
      * @param serverInstance identifies the current server process
      * @param applied the server's applied position
      */
-    public void recover(CommandRunner commands, String serverInstance, MariadbGtidSet applied, long deadline)
+    public void recover(CommandRunner commands, String serverInstance, MariadbGtidSet applied, Deadline deadline)
             throws EngineException {
         QueryResult status =
                 commands.run(OPERATION, "SHOW SLAVE STATUS", deadline).get(0);
@@ -164,7 +165,7 @@ public final class MariadbRelayLogRecovery {
      *
      * @param status the replication status
      */
-    public void resume(CommandRunner commands, String serverInstance, QueryResult status, long deadline)
+    public void resume(CommandRunner commands, String serverInstance, QueryResult status, Deadline deadline)
             throws EngineException {
         MariadbGtidSet gtidSet = parse(status.text(0, "Gtid_IO_Pos"));
         startApplier(
@@ -179,7 +180,12 @@ public final class MariadbRelayLogRecovery {
     }
 
     private static void startApplier(
-            CommandRunner commands, QueryResult status, MariadbGtidSet gtids, String file, long position, long deadline)
+            CommandRunner commands,
+            QueryResult status,
+            MariadbGtidSet gtids,
+            String file,
+            long position,
+            Deadline deadline)
             throws EngineException {
         LOG.info("{}: {}", OPERATION, gtids);
         // A channel with GTIDs does not store the name of its source's log. Without one, the parallel applier
@@ -192,7 +198,8 @@ public final class MariadbRelayLogRecovery {
                 deadline);
     }
 
-    private static ScanResult read(CommandRunner commands, QueryResult status, MariadbGtidSet applied, long deadline)
+    private static ScanResult read(
+            CommandRunner commands, QueryResult status, MariadbGtidSet applied, Deadline deadline)
             throws EngineException, MysqlException {
         ScanResult scan = new ScanResult();
         String log = status.text(0, "Relay_Log_File");
@@ -220,7 +227,7 @@ public final class MariadbRelayLogRecovery {
 
     /** Scans one relay log. Returns whether it contains only format description events. */
     private static boolean read(
-            CommandRunner commands, String log, long from, MariadbGtidSet applied, ScanResult scan, long deadline)
+            CommandRunner commands, String log, long from, MariadbGtidSet applied, ScanResult scan, Deadline deadline)
             throws EngineException, MysqlException {
         boolean onlyFormatEvents = true;
         long next = from;

@@ -10,6 +10,7 @@ import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.time.Deadline;
 
 /**
  * Keeps MariaDB's event scheduler off while an adopted server is read-only, because read_only does not stop every
@@ -82,7 +83,7 @@ public final class MariadbScheduler {
      *
      * @param adopted false to change nothing
      */
-    public void reconcile(MysqlConnection session, boolean adopted, long deadline, ProblemCollector found)
+    public void reconcile(MysqlConnection session, boolean adopted, Deadline deadline, ProblemCollector found)
             throws MysqlException {
         long ended = endedSuspensions();
         List<QueryResult> results = session.run(

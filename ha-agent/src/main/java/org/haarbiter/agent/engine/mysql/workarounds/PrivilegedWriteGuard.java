@@ -1,6 +1,7 @@
 package org.haarbiter.agent.engine.mysql.workarounds;
 
 import java.io.IOException;
+import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.agent.engine.EngineException;
@@ -13,6 +14,7 @@ import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
 import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
 import org.haarbiter.common.model.text.ErrorText;
+import org.haarbiter.common.time.Deadline;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -51,7 +53,7 @@ public final class PrivilegedWriteGuard {
     private @Nullable Block block;
 
     /** Until when the killed sessions' programs may reconnect. */
-    private long reconnectEndNanos = System.nanoTime();
+    private Deadline reconnectEnd = Deadline.now();
 
     /** Reads the record of a previous agent, if any. */
     public PrivilegedWriteGuard(CommandRunner commands, MysqlSettings settings, PrivilegedSessions privileged) {
@@ -69,17 +71,17 @@ public final class PrivilegedWriteGuard {
     }
 
     /** True if a privileged session is in use. Call it before the drain, so that no client waits for it. */
-    public boolean hasActiveSession(long deadline) throws EngineException {
+    public boolean hasActiveSession(Deadline deadline) throws EngineException {
         return !privilegedSessions(" AND TIME<" + ACTIVE_SECONDS, deadline).isEmpty();
     }
 
-    private QueryResult privilegedSessions(String condition, long deadline) throws EngineException {
+    private QueryResult privilegedSessions(String condition, Deadline deadline) throws EngineException {
         return commands.run(OPERATION, "SELECT ID FROM" + privileged.from() + condition, deadline)
                 .get(0);
     }
 
     /** Ends the privileged sessions of a drained server, and makes their successors read-only. The server's position is final only after this. */
-    public void block(String instance, long deadline) throws EngineException {
+    public void block(String instance, Deadline deadline) throws EngineException {
         try {
             file.write(Map.of("instance", instance, "end-id", Block.OPEN));
             commands.tryRun("SET GLOBAL TRANSACTION READ ONLY", deadline);
@@ -96,12 +98,12 @@ public final class PrivilegedWriteGuard {
         QueryResult sessions = privilegedSessions("", deadline);
         LOG.warn("{}: {} of them could write after the switchover", OPERATION, sessions.size());
         kill(OPERATION, sessions, deadline);
-        reconnectEndNanos = System.nanoTime() + ACTIVE_SECONDS * 1_000_000_000L;
+        reconnectEnd = Deadline.after(Duration.ofSeconds(ACTIVE_SECONDS));
         // A killed session may still be committing.
         for (int i = 0; i < sessions.size(); i++) {
             while (!privilegedSessions(" AND ID=" + sessions.text(i, 0), deadline)
                     .isEmpty()) {
-                if (System.nanoTime() - deadline >= 0) {
+                if (deadline.hasPassed()) {
                     throw new EngineException(OPERATION + ": session " + sessions.text(i, 0) + " has not ended");
                 }
                 LockSupport.parkNanos(POLL_NANOS);
@@ -111,7 +113,7 @@ public final class PrivilegedWriteGuard {
 
     /** True if {@link #beforeApplier} would wait. */
     public boolean awaitsReconnects() {
-        return System.nanoTime() - reconnectEndNanos < 0;
+        return !reconnectEnd.hasPassed();
     }
 
     /**
@@ -119,10 +121,10 @@ public final class PrivilegedWriteGuard {
      *
      * @return true if it was read-only
      */
-    public boolean beforeApplier(String instance, long deadline) throws EngineException {
+    public boolean beforeApplier(String instance, Deadline deadline) throws EngineException {
         // The whole time, because a new session may be another program's.
-        long halfDeadline = System.nanoTime() + (deadline - System.nanoTime()) / 2;
-        while (awaitsReconnects() && System.nanoTime() - halfDeadline < 0) {
+        Deadline halfDeadline = deadline.half();
+        while (awaitsReconnects() && !halfDeadline.hasPassed()) {
             LockSupport.parkNanos(POLL_NANOS);
         }
         return restoreDefault(instance, deadline);
@@ -133,7 +135,7 @@ public final class PrivilegedWriteGuard {
      *
      * @return true if the default was read-only
      */
-    public boolean beforePromotion(String instance, long deadline) throws EngineException {
+    public boolean beforePromotion(String instance, Deadline deadline) throws EngineException {
         boolean restored = restoreDefault(instance, deadline);
         Block last = block;
         if (last != null && last.instance().equals(instance)) {
@@ -150,8 +152,8 @@ public final class PrivilegedWriteGuard {
     }
 
     /** Also in another process, because the restart of an adoption carries the variables over. */
-    private boolean restoreDefault(String instance, long deadline) throws EngineException {
-        reconnectEndNanos = System.nanoTime();
+    private boolean restoreDefault(String instance, Deadline deadline) throws EngineException {
+        reconnectEnd = Deadline.now();
         if (block == null || block.endId() != Block.OPEN) {
             return false;
         }
@@ -185,7 +187,7 @@ public final class PrivilegedWriteGuard {
         }
     }
 
-    private void kill(String operation, QueryResult sessions, long deadline) throws EngineException {
+    private void kill(String operation, QueryResult sessions, Deadline deadline) throws EngineException {
         for (int i = 0; i < sessions.size(); i++) {
             try {
                 commands.tryRun("KILL " + sessions.text(i, 0), deadline);

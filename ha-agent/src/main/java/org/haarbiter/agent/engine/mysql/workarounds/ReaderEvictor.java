@@ -9,10 +9,11 @@ import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.client.ResumableQuery;
 import org.haarbiter.agent.engine.mysql.replication.ApplierStallDetector;
+import org.haarbiter.common.time.Deadline;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Disconnects clients whose locks block the applier, and with it a command. Deadlines are {@link System#nanoTime} values. */
+/** Disconnects clients whose locks block the applier, and with it a command. */
 public final class ReaderEvictor {
     private static final Logger LOG = LoggerFactory.getLogger(ReaderEvictor.class);
 
@@ -33,7 +34,7 @@ public final class ReaderEvictor {
      * Kills client sessions on a server whose applier stalls before a promotion or a repoint. It avoids offline_mode,
      * which also disconnects the server's new replicas and exempts a backup's account.
      */
-    public void disconnectReaders(long deadline) throws EngineException {
+    public void disconnectReaders(Deadline deadline) throws EngineException {
         // Not on the command session, which may be waiting for one of these clients.
         String step = "disconnecting clients that may block replication";
         try {
@@ -50,13 +51,12 @@ public final class ReaderEvictor {
      * As {@link CommandRunner#tryRun}, for statements that stop a replication thread. They wait for an applier that a reader's lock blocks, so the
      * clients are disconnected if no response has arrived after a second.
      */
-    public List<QueryResult> tryRunEvictingReaders(ResumableQuery query, long deadline)
+    public List<QueryResult> tryRunEvictingReaders(ResumableQuery query, Deadline deadline)
             throws EngineException, MysqlException {
         try {
-            return commands.tryRun(
-                    query, Math.min(deadline, System.nanoTime() + ApplierStallDetector.STALL_TIMEOUT_NANOS));
+            return commands.tryRun(query, deadline.atMost(ApplierStallDetector.STALL_TIMEOUT));
         } catch (MysqlException e) {
-            if (e.kind() != MysqlException.Kind.TIMEOUT || System.nanoTime() - deadline >= 0) {
+            if (e.kind() != MysqlException.Kind.TIMEOUT || deadline.hasPassed()) {
                 throw e;
             }
         }
@@ -65,7 +65,7 @@ public final class ReaderEvictor {
     }
 
     /** As {@link #tryRunEvictingReaders}; the message of a failure begins with {@code operation}. */
-    public void runEvictingReaders(String operation, String sql, long deadline) throws EngineException {
+    public void runEvictingReaders(String operation, String sql, Deadline deadline) throws EngineException {
         try {
             tryRunEvictingReaders(new ResumableQuery(sql), deadline);
         } catch (MysqlException e) {
@@ -74,7 +74,7 @@ public final class ReaderEvictor {
     }
 
     /** Waits for a statement that an earlier command left running. A reader may block it, and with it every later command. */
-    public void awaitPendingStatement(String operation, long deadline) throws EngineException {
+    public void awaitPendingStatement(String operation, Deadline deadline) throws EngineException {
         if (commands.connection().isPending()) {
             runEvictingReaders(operation, "DO 0", deadline);
         }

@@ -10,6 +10,7 @@ import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
 import org.haarbiter.common.model.text.ErrorText;
+import org.haarbiter.common.time.Deadline;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -194,11 +195,11 @@ public final class ServerIdReplacer {
      *
      * @return true if it has changed the server. A running receiver thread must then reconnect, or its source lists an unknown replica
      */
-    public boolean apply(CommandRunner commands, String instance, long deadline) throws EngineException {
+    public boolean apply(CommandRunner commands, String instance, Deadline deadline) throws EngineException {
         return !keepsConfiguredId(instance) && apply(commands, instance, "", deadline);
     }
 
-    private boolean apply(CommandRunner commands, String instance, String loggedId, long deadline)
+    private boolean apply(CommandRunner commands, String instance, String loggedId, Deadline deadline)
             throws EngineException {
         QueryResult server = commands.run(OPERATION, "SELECT @@global.server_id, @@global.read_only", deadline)
                 .get(0);
@@ -256,7 +257,7 @@ public final class ServerIdReplacer {
      *
      * @param loggedId the ID that the writes must have; empty for {@link #writerId}
      */
-    public void prepareWrites(CommandRunner commands, String instance, String loggedId, long deadline)
+    public void prepareWrites(CommandRunner commands, String instance, String loggedId, Deadline deadline)
             throws EngineException {
         if (mayHaveOldSessions(instance)
                 || !keepsConfiguredId(instance)
@@ -271,7 +272,7 @@ public final class ServerIdReplacer {
         onWriter(instance, "");
     }
 
-    private void killOlderSessions(CommandRunner commands, long deadline) throws EngineException {
+    private void killOlderSessions(CommandRunner commands, Deadline deadline) throws EngineException {
         QueryResult sessions = commands.run(
                         OPERATION,
                         "SELECT ID FROM information_schema.PROCESSLIST WHERE ID<" + firstNewSession

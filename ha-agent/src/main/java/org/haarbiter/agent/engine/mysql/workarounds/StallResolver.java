@@ -11,6 +11,7 @@ import org.haarbiter.agent.engine.mysql.replication.ReplicaStatus;
 import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.position.Position;
+import org.haarbiter.common.time.Deadline;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -78,7 +79,7 @@ public final class StallResolver implements AutoCloseable {
     }
 
     /** Enables semi-sync again if a workaround has left it disabled. Call it before each query of the replication status. */
-    public void restoreSemiSync(ReconnectingMysqlConnection connection, ServerProcess server, long deadline)
+    public void restoreSemiSync(ReconnectingMysqlConnection connection, ServerProcess server, Deadline deadline)
             throws MysqlException {
         cloneResolver.restoreSemiSync(connection, server, deadline);
     }
@@ -92,7 +93,7 @@ public final class StallResolver implements AutoCloseable {
             ServerProcess server,
             ReplicaStatus status,
             long waitingMillis,
-            long deadline)
+            Deadline deadline)
             throws MysqlException {
         if (commitGuard != null && local.isAdopted()) {
             commitGuard.check(connection, server, status.semiSync(), waitingMillis, deadline);
@@ -112,7 +113,7 @@ public final class StallResolver implements AutoCloseable {
             ReplicaStatus status,
             long waitingMillis,
             List<Problem> problems,
-            long deadline)
+            Deadline deadline)
             throws MysqlException {
         if (local.isAdopted()) {
             writeResolver.check(connection, server, applied, status, deadline);

@@ -12,6 +12,7 @@ import org.haarbiter.agent.engine.mysql.client.SqlDialect;
 import org.haarbiter.agent.engine.mysql.replication.ReplicaStatus;
 import org.haarbiter.agent.process.ConnectionReset;
 import org.haarbiter.agent.process.ServerProcess;
+import org.haarbiter.common.time.Deadline;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -83,7 +84,7 @@ final class StalledCommitGuard {
     private final long pauseGapNanos;
     private final long healthyStallMillis;
     private final ReplicaTransferTracker transfers = new ReplicaTransferTracker();
-    private volatile long leaderContactEndNanos = System.nanoTime();
+    private volatile Deadline leaderContactEnd = Deadline.now();
 
     private long ackedCommits = -1;
 
@@ -124,7 +125,7 @@ final class StalledCommitGuard {
             ServerProcess server,
             ReplicaStatus.SemiSyncState semiSync,
             long waitingMillis,
-            long deadline)
+            Deadline deadline)
             throws MysqlException {
         long now = System.nanoTime();
         if (lastBytes >= 0 && now - checkedNanos >= pauseGapNanos) {
@@ -157,7 +158,7 @@ final class StalledCommitGuard {
                     connection.run(server, WAITING_SESSION_SQL, deadline).get(0);
             // A fence, a backup's release or an earlier agent may have killed it.
             killedWaiter |= !waiting.isEmpty() && waiting.text(0, 2).equals("Killed");
-            boolean healthy = transfers.syncReplicaResponds() && System.nanoTime() - leaderContactEndNanos < 0;
+            boolean healthy = transfers.syncReplicaResponds() && !leaderContactEnd.hasPassed();
             // The timeout counts from the start of the statement. One that has outlasted it has a longer timeout, or
             // none.
             long ageMillis = waiting.isEmpty() ? 0 : waiting.number(0, "AGE", 0);
@@ -195,7 +196,7 @@ final class StalledCommitGuard {
             ReconnectingMysqlConnection connection,
             ServerProcess server,
             long waitingMillis,
-            long deadline)
+            Deadline deadline)
             throws MysqlException {
         if (waiting.isEmpty() || lastSession.equals(server.instance() + " " + waiting.text(0, 0))) {
             return;
@@ -229,7 +230,7 @@ final class StalledCommitGuard {
     }
 
     /** True if TCP gets no answer from any replica's host. One silent connection is more likely the fault of its other end. */
-    private boolean isCutOff(ReconnectingMysqlConnection connection, ServerProcess server, long deadline)
+    private boolean isCutOff(ReconnectingMysqlConnection connection, ServerProcess server, Deadline deadline)
             throws MysqlException {
         Set<Integer> silent = connectionReset.unresponsiveClientPorts(1);
         if (silent.size() < 2) {
@@ -244,7 +245,7 @@ final class StalledCommitGuard {
 
     /** The remote port of each binary log dump thread. */
     private static List<Integer> replicaPorts(
-            ReconnectingMysqlConnection connection, ServerProcess server, long deadline) throws MysqlException {
+            ReconnectingMysqlConnection connection, ServerProcess server, Deadline deadline) throws MysqlException {
         QueryResult threads = connection
                 .run(server, SqlDialect.MARIADB.dumpThreadsSql(), deadline)
                 .get(0);
@@ -262,7 +263,7 @@ final class StalledCommitGuard {
     }
 
     private static void killSoftly(
-            ReconnectingMysqlConnection connection, ServerProcess server, String session, long deadline)
+            ReconnectingMysqlConnection connection, ServerProcess server, String session, Deadline deadline)
             throws MysqlException {
         try {
             connection.run(server, "KILL SOFT " + session, deadline);
@@ -275,7 +276,7 @@ final class StalledCommitGuard {
 
     /** See {@link org.haarbiter.agent.engine.Engine#markLeaderContact}. Thread-safe. */
     void markLeaderContact(Duration validity) {
-        leaderContactEndNanos = System.nanoTime() + validity.toNanos();
+        leaderContactEnd = Deadline.after(validity);
     }
 
     /** True if a waiting session has had {@code KILL SOFT} during the current stall. */

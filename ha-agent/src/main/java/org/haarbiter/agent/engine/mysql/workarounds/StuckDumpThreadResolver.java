@@ -2,6 +2,7 @@ package org.haarbiter.agent.engine.mysql.workarounds;
 
 import java.io.IOException;
 import java.security.GeneralSecurityException;
+import java.time.Duration;
 import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
@@ -11,6 +12,7 @@ import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.text.ErrorText;
+import org.haarbiter.common.time.Deadline;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -33,12 +35,12 @@ final class StuckDumpThreadResolver {
     /** After this many probes, the agent connects only once per that many probes. */
     private static final int FAST_RETRIES = 10;
 
-    private static final long PROBE_INTERVAL_NANOS = 1_000_000_000;
-    private static final long ATTACH_TIMEOUT_NANOS = 500_000_000;
+    private static final Duration PROBE_INTERVAL = Duration.ofSeconds(1);
+    private static final Duration ATTACH_TIMEOUT = Duration.ofMillis(500);
     private static final long POLL_NANOS = 5_000_000;
 
     private final AgentReplica replica;
-    private long nextCheckNanos = System.nanoTime();
+    private Deadline nextCheck = Deadline.now();
 
     /**
      * The number of consecutive probes that found an exiting dump thread. One proves little: every dump thread passes
@@ -51,34 +53,33 @@ final class StuckDumpThreadResolver {
     }
 
     /** Checks a writable server for a stuck dump thread, and tries to unblock it. */
-    void check(ReconnectingMysqlConnection connection, ServerProcess server, ReplicaStatus status, long deadline)
+    void check(ReconnectingMysqlConnection connection, ServerProcess server, ReplicaStatus status, Deadline deadline)
             throws MysqlException {
         if (status.semiSync().syncReplicas() >= status.semiSync().requiredAcks()) {
             stuckProbes = 0;
-        } else if (System.nanoTime() - nextCheckNanos >= 0) {
+        } else if (nextCheck.hasPassed()) {
             stuckProbes = hasExitingThread(connection, server, deadline) ? stuckProbes + 1 : 0;
             if (stuckProbes > 1 && (stuckProbes <= FAST_RETRIES || stuckProbes % FAST_RETRIES == 0)) {
                 unblock(connection, server);
             }
-            nextCheckNanos = System.nanoTime() + PROBE_INTERVAL_NANOS;
+            nextCheck = Deadline.after(PROBE_INTERVAL);
         }
     }
 
-    private static boolean hasExitingThread(ReconnectingMysqlConnection connection, ServerProcess server, long deadline)
-            throws MysqlException {
+    private static boolean hasExitingThread(
+            ReconnectingMysqlConnection connection, ServerProcess server, Deadline deadline) throws MysqlException {
         return connection.run(server, COUNT_EXITING_SQL, deadline).get(0).number(0, "COUNT(*)", 0) > 0;
     }
 
     private void unblock(ReconnectingMysqlConnection connection, ServerProcess server) {
         LOG.warn(
                 "a stuck binary log dump thread keeps its replica from connecting: connecting briefly as a replica to unblock it");
-        long deadline = System.nanoTime() + ATTACH_TIMEOUT_NANOS;
+        Deadline deadline = Deadline.after(ATTACH_TIMEOUT);
         try (MysqlConnection session = replica.connect(deadline)) {
             // Use one of the highest server IDs, and a different one each time: this dump thread may get stuck too.
             session.requestBinlogDump(-stuckProbes, "", MysqlConnection.FIRST_EVENT_OFFSET);
             try {
-                while (System.nanoTime() - deadline < 0
-                        && hasExitingThread(connection, server, deadline + ATTACH_TIMEOUT_NANOS)) {
+                while (!deadline.hasPassed() && hasExitingThread(connection, server, deadline.plus(ATTACH_TIMEOUT))) {
                     LockSupport.parkNanos(POLL_NANOS);
                 }
             } finally {

@@ -6,6 +6,7 @@ import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.mysql.client.CommandRunner;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
+import org.haarbiter.common.time.Deadline;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -15,7 +16,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>Only a statement that is building a new copy of a table or an index is killed. The server discards that copy, whatever the storage engine,
  * and runs the statement again when the source resends it. Other statements are left alone: a kill would leave a write to a non-transactional
- * table half done, and a table that is being repaired corrupt. For the command thread; deadlines are {@link System#nanoTime} values.
+ * table half done, and a table that is being repaired corrupt. For the command thread.
  */
 public final class TableRebuildKiller {
     private static final Logger LOG = LoggerFactory.getLogger(TableRebuildKiller.class);
@@ -30,12 +31,12 @@ public final class TableRebuildKiller {
     }
 
     /** True if {@link #kill} would find a statement. */
-    public boolean isRebuilding(long deadline) throws EngineException {
+    public boolean isRebuilding(Deadline deadline) throws EngineException {
         return !queryIds(deadline).isEmpty();
     }
 
     /** Kills the rebuilds, which stops the applier with an error. Works while the command session is blocked. True if there was one. */
-    public boolean kill(long deadline) throws EngineException {
+    public boolean kill(Deadline deadline) throws EngineException {
         List<String> queryIds = queryIds(deadline);
         for (String queryId : queryIds) {
             LOG.warn("a table rebuild keeps the applier from stopping: killing it");
@@ -51,7 +52,7 @@ public final class TableRebuildKiller {
         return !queryIds.isEmpty();
     }
 
-    private List<String> queryIds(long deadline) throws EngineException {
+    private List<String> queryIds(Deadline deadline) throws EngineException {
         List<QueryResult> results;
         try {
             results = commands.tryRunSlow(REBUILDS_SQL + ";SHOW ALL SLAVES STATUS", deadline);

@@ -18,11 +18,11 @@ import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.security.KeyPair;
 import java.security.KeyPairGenerator;
+import java.time.Duration;
 import java.util.Base64;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.TimeUnit;
 import javax.crypto.Cipher;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLSocket;
@@ -38,6 +38,7 @@ import org.haarbiter.agent.engine.mysql.client.TcpSessions;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.report.ConnectivityFailure;
 import org.haarbiter.common.settings.Credentials;
+import org.haarbiter.common.time.Deadline;
 import org.haarbiter.common.tls.TestCa;
 import org.haarbiter.common.tls.TlsSettings;
 import org.jspecify.annotations.Nullable;
@@ -96,7 +97,7 @@ class MysqlConnectivityCheckTest {
                 new RebuildSettings(directory, null, ServerCommands.NONE, 0, null),
                 false);
         return new MysqlConnectivityCheck(
-                        settings, tls, source.address(), mariadb, System.nanoTime() + TimeUnit.SECONDS.toNanos(10))
+                        settings, tls, source.address(), mariadb, Deadline.after(Duration.ofSeconds(10)))
                 .run(null, false);
     }
 
@@ -195,7 +196,7 @@ class MysqlConnectivityCheckTest {
         try (ServerSocket listener = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
             HostPort address = new HostPort("127.0.0.1", listener.getLocalPort());
             SourceTlsVerifier verifier = SourceTlsVerifier.of(ReplicationTls.NONE, false);
-            long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(1);
+            Deadline deadline = Deadline.after(Duration.ofSeconds(1));
             assertThatExceptionOfType(MysqlException.class)
                     .isThrownBy(() -> TcpSessions.open(address, verifier, new Credentials("repl", PASSWORD), deadline))
                     .matches(e -> e.kind() == MysqlException.Kind.TIMEOUT);

@@ -25,6 +25,7 @@ import org.haarbiter.agent.formats.StateSample.Growth;
 import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.agent.process.WatchedProcess;
 import org.haarbiter.common.model.position.MariadbGtidSet;
+import org.haarbiter.common.time.Deadline;
 
 /** The files of the SQL engines' checks and workarounds. */
 public final class SqlStateSamples {
@@ -79,7 +80,7 @@ public final class SqlStateSamples {
                         Growth.KEYS,
                         // It writes the file before its first statement, which fails without a server.
                         directory -> assertThatThrownBy(
-                                        () -> guard(directory).block(StateSample.INSTANCE, System.nanoTime()))
+                                        () -> guard(directory).block(StateSample.INSTANCE, Deadline.now()))
                                 .isInstanceOf(EngineException.class),
                         directory -> assertThat(guard(directory))
                                 .extracting("block.instance", "block.endId")

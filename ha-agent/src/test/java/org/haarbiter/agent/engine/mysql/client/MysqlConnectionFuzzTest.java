@@ -10,11 +10,13 @@ import java.net.Proxy;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.security.GeneralSecurityException;
+import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
 import org.haarbiter.common.fuzz.Fuzz;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.settings.Credentials;
+import org.haarbiter.common.time.Deadline;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -99,7 +101,7 @@ class MysqlConnectionFuzzTest {
 
     private static String read(byte[] input) {
         try (MysqlConnection session = MysqlConnection.wrap(new ReplayTransport(input), "repl", "secret")) {
-            long deadline = System.nanoTime() + 1_000_000_000L;
+            Deadline deadline = Deadline.after(Duration.ofSeconds(1));
             session.login(deadline);
             session.run("SELECT 1", deadline);
             return "accepted";
@@ -118,7 +120,7 @@ class MysqlConnectionFuzzTest {
         }
 
         @Override
-        public int read(byte[] buffer, int offset, int length, long deadlineNanos) throws EOFException {
+        public int read(byte[] buffer, int offset, int length, Deadline deadline) throws EOFException {
             if (position == bytes.length) {
                 throw new EOFException("the server ended the connection");
             }
@@ -129,7 +131,7 @@ class MysqlConnectionFuzzTest {
         }
 
         @Override
-        public void write(byte[] buffer, int length, long deadlineNanos) {
+        public void write(byte[] buffer, int length, Deadline deadline) {
             // Output is discarded.
         }
 

@@ -13,6 +13,7 @@ import java.nio.channels.SocketChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
+import org.haarbiter.common.time.Deadline;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -65,8 +66,8 @@ class PasswordRedactorTest {
         }
     }
 
-    private static long deadline() {
-        return System.nanoTime() + Duration.ofSeconds(10).toNanos();
+    private static Deadline deadline() {
+        return Deadline.after(Duration.ofSeconds(10));
     }
 
     private MysqlException respondWithError(int code, String message) throws Exception {
@@ -80,7 +81,7 @@ class PasswordRedactorTest {
         return awaitRedactedError(deadline());
     }
 
-    private MysqlException awaitRedactedError(long deadline) {
+    private MysqlException awaitRedactedError(Deadline deadline) {
         MysqlException error = catchThrowableOfType(MysqlException.class, () -> session.await(deadline));
         assertThat(error).isNotNull();
         assertThat(error.toString()).doesNotContain("Rotated", "SOURCE_PASSWORD", "xxxx", "secret-agent-7Qz");
@@ -90,7 +91,7 @@ class PasswordRedactorTest {
     @Test
     void timeoutDoesNotLeakPassword() throws Exception {
         session.send(STATEMENT);
-        assertThat(awaitRedactedError(System.nanoTime()).kind()).isEqualTo(MysqlException.Kind.TIMEOUT);
+        assertThat(awaitRedactedError(Deadline.now()).kind()).isEqualTo(MysqlException.Kind.TIMEOUT);
     }
 
     @Test

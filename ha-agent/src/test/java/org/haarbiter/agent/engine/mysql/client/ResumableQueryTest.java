@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayDeque;
 import java.util.Queue;
+import org.haarbiter.common.time.Deadline;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
@@ -22,7 +23,7 @@ class ResumableQueryTest {
     void sendQueryThatTimesOut() throws MysqlException {
         server.respond(MysqlConnectionFuzzTest.GREETING + "mysql_native_password\0");
         server.respond(OK);
-        session.login(System.nanoTime());
+        session.login(Deadline.now());
         server.requests = 0;
         assertTimesOut(query);
     }
@@ -31,7 +32,7 @@ class ResumableQueryTest {
     void lateSuccessIsReturnedWithoutSendingAgain() throws MysqlException {
         assertTimesOut(query);
         server.respond(OK);
-        assertThat(session.run(query, System.nanoTime())).hasSize(1);
+        assertThat(session.run(query, Deadline.now())).hasSize(1);
         assertThat(server.requests).isEqualTo(1);
     }
 
@@ -39,7 +40,7 @@ class ResumableQueryTest {
     void lateErrorIsReportedAndNextRunResends() {
         server.respond(LOCK_WAIT_TIMEOUT);
         assertThatExceptionOfType(MysqlException.class)
-                .isThrownBy(() -> session.run(query, System.nanoTime()))
+                .isThrownBy(() -> session.run(query, Deadline.now()))
                 .matches(e -> e.code() == MysqlException.LOCK_WAIT_TIMEOUT);
         assertTimesOut(query);
         assertThat(server.requests).isEqualTo(2);
@@ -55,7 +56,7 @@ class ResumableQueryTest {
     @Test
     void discardsResponseToInterveningStatement() throws MysqlException {
         server.respond(OK);
-        session.drainPending(System.nanoTime());
+        session.drainPending(Deadline.now());
         session.send("DO 0");
         server.respond(OK);
         assertTimesOut(query);
@@ -64,7 +65,7 @@ class ResumableQueryTest {
 
     private void assertTimesOut(ResumableQuery resumable) {
         assertThatExceptionOfType(MysqlException.class)
-                .isThrownBy(() -> session.run(resumable, System.nanoTime()))
+                .isThrownBy(() -> session.run(resumable, Deadline.now()))
                 .matches(e -> e.kind() == MysqlException.Kind.TIMEOUT);
     }
 
@@ -78,14 +79,14 @@ class ResumableQueryTest {
         }
 
         @Override
-        public int read(byte[] buffer, int offset, int length, long deadlineNanos) {
+        public int read(byte[] buffer, int offset, int length, Deadline deadline) {
             byte[] packet = packets.isEmpty() ? new byte[0] : packets.remove();
             System.arraycopy(packet, 0, buffer, offset, packet.length);
             return packet.length;
         }
 
         @Override
-        public void write(byte[] buffer, int length, long deadlineNanos) {
+        public void write(byte[] buffer, int length, Deadline deadline) {
             requests++;
         }
 

@@ -1,14 +1,15 @@
 package org.haarbiter.agent.engine.mysql.rebuild;
 
-import static java.util.concurrent.TimeUnit.MINUTES;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
 import org.haarbiter.common.model.position.MysqlGtidSet;
 import org.haarbiter.common.settings.Credentials;
+import org.haarbiter.common.time.Deadline;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -33,7 +34,7 @@ class ErrantTransactionExporterTest {
                         "1",
                         List.of(Files.createFile(directory.resolve("binlog.000001"))),
                         directory.resolve("exports"),
-                        System.nanoTime() + MINUTES.toNanos(1));
+                        Deadline.after(Duration.ofSeconds(60)));
 
         // The version check, the log's header, and the export.
         assertThat(Files.readAllLines(directory.resolve("mysqlbinlog.first-arguments")))

@@ -7,8 +7,10 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
+import org.haarbiter.common.time.Deadline;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -83,6 +85,9 @@ class MariadbDataDirectoryTest {
 
     private static MariadbDataDirectory dataDirectory(Path data) throws EngineException {
         return new MariadbDataDirectory(
-                data, new ExternalTools(null, SqlDialect.MARIADB), "rebuilding", System.nanoTime() + 60_000_000_000L);
+                data,
+                new ExternalTools(null, SqlDialect.MARIADB),
+                "rebuilding",
+                Deadline.after(Duration.ofSeconds(60)));
     }
 }

@@ -7,7 +7,9 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Arrays;
+import org.haarbiter.common.time.Deadline;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -112,7 +114,7 @@ class RelayLogFlusherTest {
         return new RelayLogFlusher(directory, directory, () -> true);
     }
 
-    private static long deadline() {
-        return System.nanoTime() + 60_000_000_000L;
+    private static Deadline deadline() {
+        return Deadline.after(Duration.ofSeconds(60));
     }
 }

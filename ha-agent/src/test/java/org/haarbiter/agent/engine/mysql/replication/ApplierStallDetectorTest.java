@@ -9,7 +9,7 @@ class ApplierStallDetectorTest {
     @Test
     void firesAfterOneSecondThenEveryTenSeconds() {
         ApplierStallDetector detector = new ApplierStallDetector();
-        long second = ApplierStallDetector.STALL_TIMEOUT_NANOS;
+        long second = ApplierStallDetector.STALL_TIMEOUT.toNanos();
         long start = Long.MAX_VALUE - second;
         assertThat(detector.isStalled("1-5", start)).isFalse();
         assertThat(detector.isStalled("1-6", start + second)).isFalse();
