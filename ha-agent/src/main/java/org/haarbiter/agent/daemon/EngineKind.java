@@ -3,7 +3,6 @@ package org.haarbiter.agent.daemon;
 import org.haarbiter.agent.engine.EngineContext;
 import org.haarbiter.agent.engine.EngineSettings;
 import org.haarbiter.agent.engine.elasticsearch.ElasticsearchSettings;
-import org.haarbiter.agent.engine.mysql.SqlEngineSettings;
 import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
 import org.haarbiter.agent.engine.redis.RedisClusterSettings;

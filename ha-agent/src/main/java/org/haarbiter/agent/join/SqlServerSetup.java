@@ -14,7 +14,7 @@ import java.util.Set;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.haarbiter.agent.daemon.AgentSettings;
-import org.haarbiter.agent.engine.mysql.SqlEngineSettings;
+import org.haarbiter.agent.daemon.SqlEngineSettings;
 import org.haarbiter.agent.engine.mysql.checks.ServerDirectories;
 import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;

@@ -9,7 +9,6 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import org.haarbiter.agent.engine.elasticsearch.ElasticsearchSettings;
-import org.haarbiter.agent.engine.mysql.SqlEngineSettings;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
 import org.haarbiter.agent.engine.redis.RedisClusterSettings;
 import org.haarbiter.agent.engine.redis.RedisSettings;

@@ -11,8 +11,8 @@ import org.haarbiter.common.time.Deadline;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Runs {@code server.start-command} for a server that the agent has killed in order to restart it. Thread-safe. */
-final class ServerStarter implements AutoCloseable {
+/** Restarts the server: kills it, and runs {@code server.start-command} if no supervisor starts it. Thread-safe. */
+public final class ServerStarter implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ServerStarter.class);
 
     /** Longer than the 5 s after which systemd restarts MariaDB. */
@@ -27,8 +27,25 @@ final class ServerStarter implements AutoCloseable {
         this.local = local;
     }
 
+    /**
+     * Kills a former primary whose commits will never be acknowledged, so that its crash recovery can roll them back.
+     *
+     * @return the failure of the current command, for the caller to throw
+     */
+    public EngineException killForWaitingCommits(ServerProcess server) throws EngineException {
+        String reason = "it is no longer the primary, and only a restart removes its unacknowledged commits";
+        killForRestart(server, reason);
+        return new EngineException("the server was killed: " + reason);
+    }
+
+    /** Kills the server, and starts it again unless its supervisor does. */
+    public void killForRestart(ServerProcess server, String reason) throws EngineException {
+        local.kill(server, reason);
+        startUnlessSupervised(server);
+    }
+
     /** Starts the server once, unless another process has replaced the killed one by the end of the grace period. Does not block. */
-    void startUnlessSupervised(ServerProcess killed) {
+    private void startUnlessSupervised(ServerProcess killed) {
         DaemonThreads.create("server-start", () -> startAfterGrace(killed)).start();
     }
 

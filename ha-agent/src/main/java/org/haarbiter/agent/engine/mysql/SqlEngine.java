@@ -59,15 +59,14 @@ import org.slf4j.LoggerFactory;
  * The common part of the MySQL and MariaDB engines. It wires the components that probe, fence, check and rebuild the server, and
  * implements the commands whose steps are the same on both.
  */
-abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.EngineChecks, SqlHousekeeper.Tasks
-        permits MysqlEngine, MariadbEngine {
+public abstract class SqlEngine implements Engine, StatusQueries, ConfigChecker.EngineChecks, SqlHousekeeper.Tasks {
     /**
      * Rotates the binary log on a server that is about to become writable. The first write waits for a replica to
      * connect, and the source scans the log from its start for each replica's position. With 32,000 transactions in the
      * log, a replica received the next one after 44 to 70 ms on MySQL 9.7 and 126 to 137 ms on MariaDB 10.11. With a
      * new log it took 20 to 28 ms and 4 to 6 ms.
      */
-    static final String NEW_BINARY_LOG = "FLUSH NO_WRITE_TO_BINLOG BINARY LOGS";
+    protected static final String NEW_BINARY_LOG = "FLUSH NO_WRITE_TO_BINLOG BINARY LOGS";
 
     private static final Logger LOG = LoggerFactory.getLogger(SqlEngine.class);
 
@@ -78,32 +77,32 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
 
     private static final Duration CHANNEL_STOP_WAIT = Duration.ofMillis(100);
 
-    final LocalServer local;
-    final CommandRunner commands;
-    final FenceRunner fences;
-    final ReaderEvictor evictor;
-    final RebuildCoordinator rebuilds;
-    final StallResolver stallResolver;
-    final SqlObserver observer;
-    final RelayLogFlusher relayLog;
-    final RunningEvents runningEvents;
-    final ExternalChannel externalChannel;
-    final SemiSyncDriftDetector driftDetector = new SemiSyncDriftDetector();
+    protected final LocalServer local;
+    protected final CommandRunner commands;
+    protected final FenceRunner fences;
+    protected final ReaderEvictor evictor;
+    protected final RebuildCoordinator rebuilds;
+    protected final StallResolver stallResolver;
+    protected final SqlObserver observer;
+    protected final RelayLogFlusher relayLog;
+    protected final RunningEvents runningEvents;
+    protected final ExternalChannel externalChannel;
+    protected final SemiSyncDriftDetector driftDetector = new SemiSyncDriftDetector();
 
-    final SqlProbe serverProbe;
+    protected final SqlProbe serverProbe;
     private final BlockedWriteResolver writeResolver;
     private final UnmanagedChannels unmanagedChannels;
 
     private final SourceChecker sourceChecker;
-    private final SqlHousekeeper housekeeper;
+    protected final SqlHousekeeper housekeeper;
     private final OriginalsRecorder originals;
     private final SqlPreparer preparer;
-    private final ServerStarter starter;
+    protected final ServerStarter starter;
 
     /** The server process that was drained and not promoted since; empty for none. */
     private volatile String drainedInstance = "";
 
-    SqlEngine(MysqlSettings settings, SqlDialect dialect, UnmanagedChannels.Dialect channelDialect) {
+    protected SqlEngine(MysqlSettings settings, SqlDialect dialect, UnmanagedChannels.Dialect channelDialect) {
         this.serverProbe = new SqlProbe(settings, dialect, this, new ProbeListener());
         this.local = serverProbe.localServer();
         this.commands = new CommandRunner(local);
@@ -170,9 +169,9 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
     }
 
     /** The statement that makes the server read-only; it waits for running commits. */
-    abstract String readOnlySql();
+    protected abstract String readOnlySql();
 
-    abstract String allowWritesSql();
+    protected abstract String allowWritesSql();
 
     /**
      * The transactions in the binary logs that the primary is missing; null if there are none.
@@ -180,77 +179,44 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
      * @param probe the server's state, just probed
      * @param status the server's replication state, just probed
      */
-    abstract ErrantTransactionExporter.@Nullable Selection errantTransactions(
+    protected abstract ErrantTransactionExporter.@Nullable Selection errantTransactions(
             String primaryPosition, ProbeResult probe, ReplicaStatus status, Deadline deadline) throws EngineException;
 
     /** Does the work of {@link #rebuild}, one call at a time. Writes the marker before it destroys anything, and removes the marker last. */
-    abstract void replaceData(HostPort donor, RebuildOptions options, ProgressListener progress, Deadline deadline)
+    protected abstract void replaceData(
+            HostPort donor, RebuildOptions options, ProgressListener progress, Deadline deadline)
             throws EngineException;
 
     /** Implements {@link #promote}, which has already recorded that the server may be writable. */
-    abstract void enableWrites(PromoteRequest request, BooleanSupplier leaseValid, Duration timeout)
+    protected abstract void enableWrites(PromoteRequest request, BooleanSupplier leaseValid, Duration timeout)
             throws EngineException;
 
     /** Implements {@link #fence}, except for the external channel. */
-    abstract void fenceClients(Duration timeout, GracePeriod gracePeriod) throws EngineException;
+    protected abstract void fenceClients(Duration timeout, GracePeriod gracePeriod) throws EngineException;
 
     /** Implements {@link #seal}, except for the external channel. */
-    abstract @Nullable Observation sealGroupChannel(Duration timeout) throws EngineException;
+    protected abstract @Nullable Observation sealGroupChannel(Duration timeout) throws EngineException;
 
     /** Implements {@link #follow} on a server without the external channel. */
-    abstract void replicateFrom(FollowRequest request, Duration timeout) throws EngineException;
+    protected abstract void replicateFrom(FollowRequest request, Duration timeout) throws EngineException;
 
     /** Implements {@link #finishPromotion}, except for the external channel. */
-    abstract void removeOldSource(Duration timeout) throws EngineException;
+    protected abstract void removeOldSource(Duration timeout) throws EngineException;
 
     /** True if the fence keeps all clients away, and a kill of their remaining sessions would complete unacknowledged commits. */
-    boolean locksClientsOut() {
+    protected boolean locksClientsOut() {
         return false;
     }
 
-    /**
-     * Kills a former primary whose commits will never be acknowledged, so that its crash recovery can roll them back.
-     *
-     * @return the failure of the current command, for the caller to throw
-     */
-    final EngineException killForWaitingCommits(ServerProcess server) throws EngineException {
-        String reason = "it is no longer the primary, and only a restart removes its unacknowledged commits";
-        killForRestart(server, reason);
-        return new EngineException("the server was killed: " + reason);
-    }
-
-    /** Kills the server, and starts it again unless its supervisor does. */
-    final void killForRestart(ServerProcess server, String reason) throws EngineException {
-        local.kill(server, reason);
-        starter.startUnlessSupervised(server);
-    }
-
     /** Closes the resources of the specific engine. */
-    void onClose() {}
+    protected void onClose() {}
 
     /** Explains why a rebuild must wait for received transactions, with the remedy if the applier is stopped. */
-    static String unappliedMessage(ReplicaStatus status, String resetSql) {
+    protected static String unappliedMessage(ReplicaStatus status, String resetSql) {
         return status.applierRunning()
                 ? " are received but not yet applied: retry later"
                 : " are received, but the applier thread is stopped: fix and start it, or discard them permanently with "
                         + resetSql + "; the rebuild then continues";
-    }
-
-    /**
-     * True if enough semi-sync replicas are already connected, such as the replica that is repointed ahead of a
-     * switchover. The first write then waits for no new replica, so {@link #NEW_BINARY_LOG} is not needed.
-     */
-    static boolean hasEnoughSyncReplicas(@Nullable ReplicaStatus status, PromoteRequest request) {
-        return status != null
-                && request.requiredAcks() > 0
-                && status.semiSync().syncReplicas() >= request.requiredAcks();
-    }
-
-    /**
-     * True if the receiver thread is not stopped, as when it still replicates from the drained primary in a switchover.
-     */
-    static boolean isReceiving(@Nullable ReplicaStatus status) {
-        return status != null && status.receiver() != ReplicaStatus.ReceiverState.STOPPED;
     }
 
     @Override
@@ -258,7 +224,7 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
         return local.dialect().capabilities();
     }
 
-    final MysqlSettings settings() {
+    protected final MysqlSettings settings() {
         return local.settings();
     }
 
@@ -314,7 +280,7 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
     }
 
     /** Call before a command that may be the first after an adoption. A fence and a seal must not wait for this. */
-    final void recordOriginals() {
+    protected final void recordOriginals() {
         if (originals.beforeChange()) {
             housekeeper.wakeUp();
         }
@@ -353,11 +319,7 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
     }
 
     /** Called when an adoption or a release has shut this former primary down after a switchover. Must not block. */
-    void onDrainedShutdown(String instance) {}
-
-    final void wakeUpHousekeeper() {
-        housekeeper.wakeUp();
-    }
+    protected void onDrainedShutdown(String instance) {}
 
     @Override
     public final @Nullable ConnectivityFailure checkConnectivity(HostPort server, Duration timeout) {
@@ -383,7 +345,7 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
                 externalChannel.resume();
                 stallResolver.onPromoted();
                 stallResolver.onRequiredAcksSet();
-                scheduleChannelRestart();
+                housekeeper.scheduleChannelRestart();
             } finally {
                 local.monitor().writability().endEnablingWrites();
             }
@@ -556,8 +518,7 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
      * Disables writes and reads the position in one request. All clients wait for both steps, and a second request
      * would add scheduling delay for the server's and the agent's threads.
      */
-    @Nullable
-    Observation drainWrites(ServerProcess server, Deadline deadline) throws EngineException {
+    protected @Nullable Observation drainWrites(ServerProcess server, Deadline deadline) throws EngineException {
         String operation = "draining writes for a switchover";
         try {
             return observer.toObservation(
@@ -604,21 +565,13 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
     }
 
     /** Throws unless commits wait for the expected number of acks. */
-    final void verifyRequiredAcks(String operation, int expectedAcks, Deadline deadline) throws EngineException {
+    protected final void verifyRequiredAcks(String operation, int expectedAcks, Deadline deadline)
+            throws EngineException {
         int actualAcks =
                 observer.queryReplication(operation, deadline).semiSync().requiredAcks();
         if (actualAcks != expectedAcks) {
             throw new EngineException(operation + ": commits wait for " + actualAcks + " acks (expected " + expectedAcks
                     + "): the setting was changed externally");
-        }
-    }
-
-    /**
-     * Schedules a restart of the unmanaged channels, after the group's receiver was stopped or semi-sync was toggled.
-     */
-    final void scheduleChannelRestart() {
-        if (unmanagedChannels.requestRestart()) {
-            housekeeper.wakeUp();
         }
     }
 
@@ -679,14 +632,14 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
     }
 
     /** An export of errant transactions. */
-    interface Export {
+    protected interface Export {
         @Nullable
         ErrantTransactions run() throws EngineException;
     }
 
     /** Runs an export from these logs of the fenced server, which may have to log in as a replica. */
-    @Nullable
-    ErrantTransactions runExport(List<Path> logs, Deadline deadline, Export export) throws EngineException {
+    protected @Nullable ErrantTransactions runExport(List<Path> logs, Deadline deadline, Export export)
+            throws EngineException {
         return export.run();
     }
 

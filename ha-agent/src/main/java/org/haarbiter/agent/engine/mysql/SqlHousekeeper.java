@@ -20,7 +20,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** The background thread that keeps the standby connections open, repairs unmanaged channels and schedules the configuration checks. */
-final class SqlHousekeeper {
+public final class SqlHousekeeper {
     private static final Logger LOG = LoggerFactory.getLogger(SqlHousekeeper.class);
 
     private static final long HOUSEKEEPING_INTERVAL_NANOS = 5_000_000_000L;
@@ -99,8 +99,17 @@ final class SqlHousekeeper {
     }
 
     /** Starts the next round without waiting for the interval. Thread-safe. */
-    void wakeUp() {
+    public void wakeUp() {
         LockSupport.unpark(thread);
+    }
+
+    /**
+     * Schedules a restart of the unmanaged channels, after the group's receiver was stopped or semi-sync was toggled.
+     */
+    public void scheduleChannelRestart() {
+        if (unmanagedChannels.requestRestart()) {
+            wakeUp();
+        }
     }
 
     /** Starts a round that includes the slow checks. Thread-safe. */

@@ -58,7 +58,7 @@ import org.jspecify.annotations.Nullable;
  * Builds the observations of a running server from its replication status and the results of the checks. The probe thread calls
  * {@link #reset} and {@link #observeRunning}; any thread may call the other methods.
  */
-final class SqlObserver implements AutoCloseable {
+public final class SqlObserver implements AutoCloseable {
     private static final int UNKNOWN_VARIABLE = 1193;
 
     private static final Problem LOG_CLOSED = Problem.critical(
@@ -339,7 +339,7 @@ final class SqlObserver implements AutoCloseable {
     }
 
     /** True if the last response to a probe completed the evidence of {@link CommitDeadlockDetector}. Probe thread only. */
-    boolean isDeadlocked() {
+    public boolean isDeadlocked() {
         return deadlocked;
     }
 
@@ -432,12 +432,12 @@ final class SqlObserver implements AutoCloseable {
      * The statements of a full probe, which a command can append to its own; {@link #updateReplication} and
      * {@link #toObservation} parse their results.
      */
-    String fullProbeSql() {
+    public String fullProbeSql() {
         return queries.probeSql() + ";" + queries.replicationSql();
     }
 
     /** Queries the current replication status for a command. */
-    ReplicaStatus queryReplication(String operation, Deadline deadline) throws EngineException {
+    public ReplicaStatus queryReplication(String operation, Deadline deadline) throws EngineException {
         return updateReplication(commands.run(operation, fullProbeSql(), deadline), 0);
     }
 
@@ -446,7 +446,7 @@ final class SqlObserver implements AutoCloseable {
      *
      * @param offset the index of the first of those results
      */
-    ReplicaStatus updateReplication(List<QueryResult> results, int offset) {
+    public ReplicaStatus updateReplication(List<QueryResult> results, int offset) {
         ReplicaStatus status = queries.parseReplication(
                 results.subList(offset + 1, results.size()),
                 queries.parseProbe(results.get(offset)).applied());
@@ -459,8 +459,7 @@ final class SqlObserver implements AutoCloseable {
      * health, so that comes from the latest probe. Null if that probe was of another process, or found the server not
      * running.
      */
-    @Nullable
-    Observation toObservation(ServerProcess server, List<QueryResult> results, int offset) {
+    public @Nullable Observation toObservation(ServerProcess server, List<QueryResult> results, int offset) {
         Observation previous = monitor.lastRunning(server.instance());
         if (previous == null || !relayLog.isAttachedTo(server.instance())) {
             return null;
@@ -480,7 +479,7 @@ final class SqlObserver implements AutoCloseable {
     }
 
     /** True if the newest probe showed everything up to the position as applied. That stays true for the same process. */
-    boolean hasApplied(String target) {
+    public boolean hasApplied(String target) {
         Observation observation = monitor.last();
         ServerProcess server = monitor.server();
         ReplicationProtocol kind = local.dialect().capabilities().protocol();
@@ -491,19 +490,18 @@ final class SqlObserver implements AutoCloseable {
     }
 
     /** The newest replication state; null before the first probe. */
-    @Nullable
-    ReplicaStatus lastReplication() {
+    public @Nullable ReplicaStatus lastReplication() {
         return lastStatus;
     }
 
     /** True if the newest probe found a source on the group's own channel. */
-    boolean hasSource() {
+    public boolean hasSource() {
         ReplicaStatus status = lastStatus;
         return status != null && status.source() != null;
     }
 
     /** The time since the last contact with the source, in ms; -1 if there was none. */
-    long sourceLastSeenMillis() {
+    public long sourceLastSeenMillis() {
         return lagEstimator.lastSeenMillis(System.nanoTime());
     }
 

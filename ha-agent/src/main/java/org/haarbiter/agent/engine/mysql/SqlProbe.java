@@ -29,7 +29,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Finds the server's process and sends it {@link StatusQueries#probeSql}, which takes no lock, on a dedicated connection. */
-final class SqlProbe implements ServerProbe<ServerProcess> {
+public final class SqlProbe implements ServerProbe<ServerProcess> {
     private static final Logger LOG = LoggerFactory.getLogger(SqlProbe.class);
 
     private static final Duration SCAN_INTERVAL = Duration.ofMillis(50);
@@ -104,7 +104,7 @@ final class SqlProbe implements ServerProbe<ServerProcess> {
     }
 
     /** How long nothing has listened on the socket; 0 if a server does. Probe thread only. */
-    long notListeningNanos() {
+    public long notListeningNanos() {
         return closedNanos == null ? 0 : System.nanoTime() - closedNanos;
     }
 

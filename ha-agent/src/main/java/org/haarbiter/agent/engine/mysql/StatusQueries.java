@@ -14,7 +14,7 @@ import org.haarbiter.common.time.Deadline;
 import org.jspecify.annotations.Nullable;
 
 /** An engine's status queries, and the interpretation of their results. The probe thread and commands call it concurrently. */
-interface StatusQueries {
+public interface StatusQueries {
     /** The query that every probe runs; pass its result to {@link #parseProbe}. */
     String probeSql();
 

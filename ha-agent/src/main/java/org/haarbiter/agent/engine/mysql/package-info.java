@@ -1,4 +1,4 @@
-/** The engines for MySQL (8.0.27 and newer) and MariaDB (10.11 and newer). */
+/** The common part of the engines for MySQL (package {@code mysqld}) and MariaDB (package {@code mariadb}). */
 @NullMarked
 package org.haarbiter.agent.engine.mysql;
 

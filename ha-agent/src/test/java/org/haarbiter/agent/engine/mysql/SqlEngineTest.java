@@ -17,6 +17,8 @@ import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
 import org.haarbiter.agent.engine.mysql.client.RebuildSettings;
 import org.haarbiter.agent.engine.mysql.client.ReplicationTls;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
+import org.haarbiter.agent.engine.mysql.mariadb.MariadbEngine;
+import org.haarbiter.agent.engine.mysql.mysqld.MysqlEngine;
 import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.settings.Credentials;
@@ -38,7 +40,10 @@ class SqlEngineTest {
         }
     }
 
-    /** The child stands in for a server whose socket file is gone. Its Python statements leave it with the sockets of one stage. */
+    /**
+     * The child stands in for a server whose socket file is gone. Its Python statements leave it with the sockets of
+     * one stage.
+     */
     @ParameterizedTest
     @CsvSource(delimiter = '|', textBlock = """
             a TCP listener          | l = tcp()                                                | true

@@ -37,11 +37,11 @@ import org.haarbiter.agent.engine.ManagedAccounts;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.PromoteRequest;
 import org.haarbiter.agent.engine.ReplicationThreads;
-import org.haarbiter.agent.engine.mysql.MariadbEngine;
-import org.haarbiter.agent.engine.mysql.MysqlEngine;
 import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
 import org.haarbiter.agent.engine.mysql.client.ReplicationTls;
 import org.haarbiter.agent.engine.mysql.client.SqlAccounts;
+import org.haarbiter.agent.engine.mysql.mariadb.MariadbEngine;
+import org.haarbiter.agent.engine.mysql.mysqld.MysqlEngine;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
@@ -316,7 +316,10 @@ abstract class MariadbContract extends SqlContract {
         assertThat(localWrite.onExit().get(30, TimeUnit.SECONDS).exitValue()).isNotZero();
     }
 
-    /** The process list does not show a queued XA COMMIT as a commit. Without the log's file, the agent cannot send an ack. */
+    /**
+     * The process list does not show a queued XA COMMIT as a commit. Without the log's file, the agent cannot send an
+     * ack.
+     */
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
     void releaseForBackupAcknowledgesNoXaCommitOnUnixSocket(boolean logVisible) throws Exception {
@@ -433,7 +436,9 @@ abstract class MariadbContract extends SqlContract {
         primary.await("a disconnected commit", obs -> query(primary, sql).equals("1"));
     }
 
-    /** The agent cannot reset these connections, and killing the group's first session completes the others' commits. */
+    /**
+     * The agent cannot reset these connections, and killing the group's first session completes the others' commits.
+     */
     @Test
     void fenceAcknowledgesNoCommitOfClientsOnUnixSocket() throws Exception {
         EngineNode<SqlServer> primary = startPrimaryWithoutReplica();
@@ -466,7 +471,10 @@ abstract class MariadbContract extends SqlContract {
         }
     }
 
-    /** Starts commits that wait on a primary without a replica: one for its ack, one behind it in the log, and one for the log. */
+    /**
+     * Starts commits that wait on a primary without a replica: one for its ack, one behind it in the log, and one for
+     * the log.
+     */
     private void startWaitingCommits(EngineNode<SqlServer> primary) {
         for (int id = 1; id <= 3; id++) {
             startBlocked(primary, "INSERT INTO app.writes VALUES (" + id + ")", id);
@@ -553,7 +561,10 @@ abstract class MariadbContract extends SqlContract {
         assertThat(succeeded).isEmpty();
     }
 
-    /** After a kill, the server would refuse to start: its recovery cannot truncate a log with DDL behind a prepared transaction. */
+    /**
+     * After a kill, the server would refuse to start: its recovery cannot truncate a log with DDL behind a prepared
+     * transaction.
+     */
     @Test
     void sealDoesNotKillServerWithDdlBehindWaitingCommit() throws Exception {
         EngineNode<SqlServer> primary = startPrimaryWithoutReplica();
@@ -572,7 +583,10 @@ abstract class MariadbContract extends SqlContract {
         assertThat(succeeded).isEmpty();
     }
 
-    /** Behind two waiting groups a statement has taken effect, but is not logged. A kill would leave its change without a GTID. */
+    /**
+     * Behind two waiting groups a statement has taken effect, but is not logged. A kill would leave its change without
+     * a GTID.
+     */
     @ParameterizedTest
     @CsvSource({"InnoDB,TRUNCATE app.other", "MyISAM,DELETE FROM app.other WHERE id=1"})
     void sealDoesNotKillServerWithUnloggedChange(String storageEngine, String statement) throws Exception {
@@ -1112,7 +1126,10 @@ abstract class MariadbContract extends SqlContract {
         assertThat(defaultChannelValue(replica.server, "Using_Gtid")).isEqualTo("Slave_Pos");
     }
 
-    /** Only the third server has rows, so that the statement takes minutes there. The new primary was an asynchronous replica. */
+    /**
+     * Only the third server has rows, so that the statement takes minutes there. The new primary was an asynchronous
+     * replica.
+     */
     @ParameterizedTest
     @CsvSource({"InnoDB, 0", "MyISAM, 2"})
     void replicaInLongAlterTableAcknowledgesForNewPrimary(String storageEngine, int workers) throws Exception {
@@ -1176,7 +1193,10 @@ abstract class MariadbContract extends SqlContract {
         assertThat(rows(primary)).as("the rows after the crash recovery").containsExactlyInAnyOrder(1L, 2L, 3L);
     }
 
-    /** The third server stands for a consumer of the binary log, which has read a commit that the crash recovery removes. */
+    /**
+     * The third server stands for a consumer of the binary log, which has read a commit that the crash recovery
+     * removes.
+     */
     @Test
     void crashedPrimaryGetsNewServerIdSoThatConsumerCannotSkipWrites() throws Exception {
         startNodes(3);

@@ -29,8 +29,8 @@ import org.haarbiter.agent.engine.FollowRequest;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.ProgressListener;
 import org.haarbiter.agent.engine.PromoteRequest;
-import org.haarbiter.agent.engine.mysql.MysqlEngine;
 import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
+import org.haarbiter.agent.engine.mysql.mysqld.MysqlEngine;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.Severity;
@@ -126,7 +126,10 @@ class MysqlEngineIT extends SqlContract {
         assertThat(rows(oldPrimary)).isEqualTo(rows(nodes.get(1)));
     }
 
-    /** A rotation does not wait for an XA COMMIT, whose GTID is then missing from the Previous_gtids event of the next log. */
+    /**
+     * A rotation does not wait for an XA COMMIT, whose GTID is then missing from the Previous_gtids event of the next
+     * log.
+     */
     @ParameterizedTest
     @CsvSource({"1, false", "2, false", "1, true"})
     void xaCommitThatWasOvertakenByRotationsIsExported(int rotations, boolean restart) throws Exception {
@@ -451,7 +454,10 @@ class MysqlEngineIT extends SqlContract {
         recipient.server.executeAsRoot("SET GLOBAL clone_max_data_bandwidth=12");
     }
 
-    /** The applier's stored position lags behind its parallel workers, and the source is gone, so nothing can be fetched again. */
+    /**
+     * The applier's stored position lags behind its parallel workers, and the source is gone, so nothing can be fetched
+     * again.
+     */
     @Test
     void replicaKilledWhileApplyingKeepsReceivedTransactions() throws Exception {
         startLosslessGroup(2);

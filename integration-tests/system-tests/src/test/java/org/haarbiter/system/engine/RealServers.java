@@ -17,9 +17,9 @@ import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.FollowRequest;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.PromoteRequest;
-import org.haarbiter.agent.engine.mysql.MariadbEngine;
-import org.haarbiter.agent.engine.mysql.MysqlEngine;
 import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
+import org.haarbiter.agent.engine.mysql.mariadb.MariadbEngine;
+import org.haarbiter.agent.engine.mysql.mysqld.MysqlEngine;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.common.model.position.ReplicationProtocol;
@@ -34,7 +34,10 @@ import org.haarbiter.testkit.server.SqlServer;
 import org.haarbiter.testkit.server.TestAccount;
 import org.jspecify.annotations.Nullable;
 
-/** Three real servers for {@link AssumptionContract}, which its tests share. The agent's engine probes and controls them. */
+/**
+ * Three real servers for {@link AssumptionContract}, which its tests share. The agent's engine probes and controls
+ * them.
+ */
 final class RealServers implements AssumptionContract.Servers, AutoCloseable {
     private static final Duration PAUSE = Duration.ofMillis(700);
 
@@ -93,7 +96,9 @@ final class RealServers implements AssumptionContract.Servers, AutoCloseable {
         return primary.engine.capabilities().protocol();
     }
 
-    /** The client uses the Unix socket, because the agent would close a TCP connection whose commit waits on MariaDB. */
+    /**
+     * The client uses the Unix socket, because the agent would close a TCP connection whose commit waits on MariaDB.
+     */
     @Override
     public AssumptionContract.Write insert() throws IOException {
         long id = nextId++;

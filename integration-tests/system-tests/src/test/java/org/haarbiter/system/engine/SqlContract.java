@@ -48,8 +48,6 @@ import org.haarbiter.agent.engine.ReplicationAccount;
 import org.haarbiter.agent.engine.ReplicationThreads;
 import org.haarbiter.agent.engine.ServerCommands;
 import org.haarbiter.agent.engine.ServerTimeouts;
-import org.haarbiter.agent.engine.mysql.MariadbEngine;
-import org.haarbiter.agent.engine.mysql.MysqlEngine;
 import org.haarbiter.agent.engine.mysql.client.ExternalChannelSettings;
 import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
 import org.haarbiter.agent.engine.mysql.client.RebuildSettings;
@@ -57,6 +55,8 @@ import org.haarbiter.agent.engine.mysql.client.ReplicationTls;
 import org.haarbiter.agent.engine.mysql.client.SocketAccount;
 import org.haarbiter.agent.engine.mysql.client.SqlAccounts;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
+import org.haarbiter.agent.engine.mysql.mariadb.MariadbEngine;
+import org.haarbiter.agent.engine.mysql.mysqld.MysqlEngine;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
@@ -397,7 +397,10 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         awaitRow(replica, 3);
     }
 
-    /** The other replica's server is frozen, but its host responds. No commit may succeed without an ack when the last thread goes. */
+    /**
+     * The other replica's server is frozen, but its host responds. No commit may succeed without an ack when the last
+     * thread goes.
+     */
     @Test
     void primaryStopsCountingOnlyReplicasWhoseHostsAreGone() throws Exception {
         RootPrivileges.assumeNetworkNamespaces();
@@ -588,7 +591,10 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         assertThat(primary.probe().checks().blockers()).isEmpty();
     }
 
-    /** Gives a lossless group of two what a join creates, and returns an engine for each server, with the managed account 1. */
+    /**
+     * Gives a lossless group of two what a join creates, and returns an engine for each server, with the managed
+     * account 1.
+     */
     final List<EngineNode<SqlServer>> startJoinedGroup() throws Exception {
         startLosslessGroup(2);
         SqlServer primary = nodes.get(0).server;
@@ -909,7 +915,9 @@ abstract class SqlContract extends EngineContract<SqlServer> {
                 .isEqualTo("0");
     }
 
-    /** The reader blocks a replicated ALTER TABLE on the only replica that could acknowledge the new primary's commits. */
+    /**
+     * The reader blocks a replicated ALTER TABLE on the only replica that could acknowledge the new primary's commits.
+     */
     @Test
     void readerDoesNotBlockRepointing() throws Exception {
         startLosslessGroup(3);
@@ -1007,7 +1015,9 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         }
     }
 
-    /** Returns 0 if the row was written, the server's error code if it was rejected, or -1 if the connection was lost. */
+    /**
+     * Returns 0 if the row was written, the server's error code if it was rejected, or -1 if the connection was lost.
+     */
     private static int writeThrough(HikariDataSource pool, long id) {
         try (Connection connection = pool.getConnection();
                 Statement statement = connection.createStatement()) {

@@ -94,6 +94,19 @@ public record ReplicaStatus(
         return !matchesAcks(false);
     }
 
+    /** True if the receiver thread is running or connecting. */
+    public boolean isReceiverStarted() {
+        return receiver != ReceiverState.STOPPED;
+    }
+
+    /**
+     * True if acks are required and enough semi-sync replicas are already connected, such as the replica that is
+     * repointed ahead of a switchover. The first write after a promotion then waits for no new replica.
+     */
+    public boolean hasEnoughSyncReplicas(int requiredAcks) {
+        return requiredAcks > 0 && semiSync.syncReplicas() >= requiredAcks;
+    }
+
     /** True if both the setting and the receiver, unless it is stopped, have this value. The setting does not affect a running receiver. */
     public boolean matchesAcks(boolean sendsAcks) {
         return semiSync.replicaEnabled() == sendsAcks

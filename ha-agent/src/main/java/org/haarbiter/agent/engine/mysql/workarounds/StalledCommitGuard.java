@@ -33,7 +33,7 @@ import org.slf4j.LoggerFactory;
  * <p>A partition also delays statements, which then arrive just before their cancellations. So a server that is cut off closes its idle
  * sessions, and those statements never run.
  *
- * <p>{@link CancelledCommitTracker} detects the commits that get past this. Confined to the probe thread.
+ * <p>{@code CancelledCommitTracker} detects the commits that get past this. Confined to the probe thread.
  * Model rule: {@code CANCEL_RESETS_CLIENT}.
  */
 final class StalledCommitGuard {

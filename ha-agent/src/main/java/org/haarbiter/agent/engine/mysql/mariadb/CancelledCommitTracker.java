@@ -1,4 +1,4 @@
-package org.haarbiter.agent.engine.mysql.workarounds;
+package org.haarbiter.agent.engine.mysql.mariadb;
 
 import java.io.IOException;
 import java.nio.file.Path;
@@ -13,7 +13,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Detects commits that MariaDB has completed without their ack, because a waiting session was killed (see {@link
+ * Detects commits that MariaDB has completed without their ack, because a waiting session was killed (see {@code
  * StalledCommitGuard}). The server counts them in {@code Rpl_semi_sync_master_no_tx}. Their clients were told of a
  * success, so the record survives restarts of the server and the agent. Thread-safe.
  */

@@ -1,8 +1,9 @@
-package org.haarbiter.agent.engine.mysql.replication;
+package org.haarbiter.agent.engine.mysql.mysqld;
 
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.mysql.client.CommandRunner;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
+import org.haarbiter.agent.engine.mysql.replication.ReplicaStatus;
 import org.haarbiter.common.time.Deadline;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -12,7 +13,7 @@ import org.slf4j.LoggerFactory;
  * while both threads are stopped, the server deletes its relay log, including acknowledged writes. The seal has stopped
  * the receiver thread, so it is run during the change, pointed at an address where nothing listens.
  */
-public final class MysqlDelay {
+final class MysqlDelay {
     private static final Logger LOG = LoggerFactory.getLogger(MysqlDelay.class);
 
     private static final String DEFAULT_CHANNEL = " FOR CHANNEL ''";
@@ -35,7 +36,7 @@ public final class MysqlDelay {
      *
      * @param status a recent replication status
      */
-    public static void remove(CommandRunner commands, ReplicaStatus status, Deadline deadline) throws EngineException {
+    static void remove(CommandRunner commands, ReplicaStatus status, Deadline deadline) throws EngineException {
         String operation = "removing the replication delay";
         long seconds = delaySeconds(commands.run(operation, DELAY_SQL, deadline).get(0));
         if (seconds <= 0) {

@@ -1,4 +1,4 @@
-package org.haarbiter.agent.engine.mysql;
+package org.haarbiter.agent.engine.mysql.mysqld;
 
 import java.io.IOException;
 import java.nio.file.Path;
@@ -17,6 +17,7 @@ import org.haarbiter.agent.engine.ProgressListener;
 import org.haarbiter.agent.engine.PromoteRequest;
 import org.haarbiter.agent.engine.RebuildOptions;
 import org.haarbiter.agent.engine.ReplicationThreads;
+import org.haarbiter.agent.engine.mysql.SqlEngine;
 import org.haarbiter.agent.engine.mysql.checks.CheckRunner;
 import org.haarbiter.agent.engine.mysql.checks.EventScheduler;
 import org.haarbiter.agent.engine.mysql.checks.MysqlEligibilityChecks;
@@ -37,7 +38,6 @@ import org.haarbiter.agent.engine.mysql.relaylog.RelayLogSettings;
 import org.haarbiter.agent.engine.mysql.replication.ApplierErrorTracker;
 import org.haarbiter.agent.engine.mysql.replication.ApplierStallDetector;
 import org.haarbiter.agent.engine.mysql.replication.MysqlChannels;
-import org.haarbiter.agent.engine.mysql.replication.MysqlDelay;
 import org.haarbiter.agent.engine.mysql.replication.ProbeResult;
 import org.haarbiter.agent.engine.mysql.replication.ReplicaConnectionReader;
 import org.haarbiter.agent.engine.mysql.replication.ReplicaStatus;
@@ -361,7 +361,7 @@ public final class MysqlEngine extends SqlEngine {
             try {
                 ServerProcess server = local.process();
                 if (server.killProblem() == null) {
-                    killForRestart(
+                    starter.killForRestart(
                             server,
                             "it is deadlocked, as when an account statement waits for an ack and keeps the replicas from logging in");
                 }
@@ -374,7 +374,7 @@ public final class MysqlEngine extends SqlEngine {
     // Commands.
 
     @Override
-    void fenceClients(Duration timeout, GracePeriod gracePeriod) throws EngineException {
+    protected void fenceClients(Duration timeout, GracePeriod gracePeriod) throws EngineException {
         ServerProcess target = fences.fenceTarget();
         if (target == null) {
             return;
@@ -407,18 +407,17 @@ public final class MysqlEngine extends SqlEngine {
     }
 
     @Override
-    String readOnlySql() {
+    protected String readOnlySql() {
         return READ_ONLY;
     }
 
     @Override
-    String allowWritesSql() {
+    protected String allowWritesSql() {
         return "SET GLOBAL super_read_only=0, GLOBAL read_only=0";
     }
 
     @Override
-    @Nullable
-    Observation sealGroupChannel(Duration timeout) throws EngineException {
+    protected @Nullable Observation sealGroupChannel(Duration timeout) throws EngineException {
         truncator.verify();
         rebuilds.requireDataAllowingLogReset("stopping the receiver thread");
         Deadline deadline = Deadline.after(timeout);
@@ -436,7 +435,7 @@ public final class MysqlEngine extends SqlEngine {
             killIfCommitsStuck(e);
             throw commands.failure("stopping the receiver thread", e);
         }
-        scheduleChannelRestart();
+        housekeeper.scheduleChannelRestart();
         ReplicaStatus status = observer.lastReplication();
         if (status != null
                 && status.source() != null
@@ -505,7 +504,8 @@ public final class MysqlEngine extends SqlEngine {
     }
 
     @Override
-    void enableWrites(PromoteRequest request, BooleanSupplier leaseValid, Duration timeout) throws EngineException {
+    protected void enableWrites(PromoteRequest request, BooleanSupplier leaseValid, Duration timeout)
+            throws EngineException {
         truncator.verify();
         Deadline deadline = Deadline.after(timeout);
         if (request.requiredAcks() > 0
@@ -514,11 +514,10 @@ public final class MysqlEngine extends SqlEngine {
             throw pluginMissing("enabling writes with semi-sync");
         }
         ReplicaStatus status = observer.lastReplication();
-        if (!hasEnoughSyncReplicas(status, request) || !observer.hasApplied(request.targetPosition())) {
+        boolean hasReplicas = status != null && status.hasEnoughSyncReplicas(request.requiredAcks());
+        if (!hasReplicas || !observer.hasApplied(request.targetPosition())) {
             startLogAndAwaitApplied(
-                    hasEnoughSyncReplicas(status, request) || hasWaitingCommits(status, deadline)
-                            ? NO_OP
-                            : NEW_BINARY_LOG,
+                    hasReplicas || hasWaitingCommits(status, deadline) ? NO_OP : NEW_BINARY_LOG,
                     request.targetPosition(),
                     deadline);
         }
@@ -537,7 +536,7 @@ public final class MysqlEngine extends SqlEngine {
                 "enabling writes",
                 (request.requiredAcks() > 0 ? requiredAcksSql(request.requiredAcks()) + ", " : "SET ")
                         + "GLOBAL super_read_only=0, GLOBAL read_only=0, GLOBAL offline_mode=0"
-                        + (isReceiving(status) ? ";" + STOP_RECEIVER : ""),
+                        + (status != null && status.isReceiverStarted() ? ";" + STOP_RECEIVER : ""),
                 deadline);
     }
 
@@ -693,7 +692,7 @@ public final class MysqlEngine extends SqlEngine {
     }
 
     @Override
-    void removeOldSource(Duration timeout) throws EngineException {
+    protected void removeOldSource(Duration timeout) throws EngineException {
         Deadline deadline = Deadline.after(timeout);
         String operation = "removing the old source";
         ReplicaStatus status = observer.queryReplication(operation, deadline);
@@ -704,7 +703,7 @@ public final class MysqlEngine extends SqlEngine {
         if (plugins.replicaLoaded() && status.semiSync().replicaEnabled()) {
             commands.run(operation, plugins.translate("SET GLOBAL rpl_semi_sync_replica_enabled=0"), deadline);
         }
-        scheduleChannelRestart();
+        housekeeper.scheduleChannelRestart();
         EventScheduler.enable(commands, runningEvents, deadline);
     }
 
@@ -768,7 +767,7 @@ public final class MysqlEngine extends SqlEngine {
     }
 
     @Override
-    void replicateFrom(FollowRequest request, Duration timeout) throws EngineException {
+    protected void replicateFrom(FollowRequest request, Duration timeout) throws EngineException {
         Deadline deadline = Deadline.after(timeout);
         String operation = "replicating from " + request.source();
         truncator.verify();
@@ -828,7 +827,7 @@ public final class MysqlEngine extends SqlEngine {
     private void discardRelayLog(ReplicaStatus status, Deadline deadline) throws EngineException {
         String operation = "discarding the unreadable relay log";
         commands.run(operation, STOP_REPLICA, deadline);
-        if (isReceiving(status)) {
+        if (status.isReceiverStarted()) {
             // The leader issues a new barrier when it sees the position go back, so it must first see the last ack.
             throw new EngineException(operation + ": the final position is not reported yet");
         }
@@ -870,7 +869,7 @@ public final class MysqlEngine extends SqlEngine {
             repoint(request.source(), status, kept, semiSyncSql, operation, deadline);
         }
         if (!semiSyncSql.isEmpty()) {
-            scheduleChannelRestart();
+            housekeeper.scheduleChannelRestart();
         }
         if (status.semiSync().sourceEnabled()) {
             // Last, because it takes a second. The server is read-only, so no waiting commit is falsely reported as
@@ -906,7 +905,7 @@ public final class MysqlEngine extends SqlEngine {
     // Errant transactions and rebuilds.
 
     @Override
-    ErrantTransactionExporter.@Nullable Selection errantTransactions(
+    protected ErrantTransactionExporter.@Nullable Selection errantTransactions(
             String primaryPosition, ProbeResult probe, ReplicaStatus status, Deadline deadline) throws EngineException {
         String operation = "exporting the errant transactions ";
         MysqlGtidSet errant = ((MysqlGtidSet) status.received())
@@ -925,8 +924,8 @@ public final class MysqlEngine extends SqlEngine {
 
     /** Offline mode rejects the replication account, and the agent's account may not read the logs. */
     @Override
-    @Nullable
-    ErrantTransactions runExport(List<Path> logs, Deadline deadline, Export export) throws EngineException {
+    protected @Nullable ErrantTransactions runExport(List<Path> logs, Deadline deadline, Export export)
+            throws EngineException {
         if (!ErrantTransactionExporter.needsServer(logs)) {
             return export.run();
         }
@@ -940,7 +939,7 @@ public final class MysqlEngine extends SqlEngine {
     }
 
     @Override
-    void replaceData(HostPort donor, RebuildOptions options, ProgressListener progress, Deadline deadline)
+    protected void replaceData(HostPort donor, RebuildOptions options, ProgressListener progress, Deadline deadline)
             throws EngineException {
         new MysqlClone(rebuilds, new CloneReplicationControl(), donor, options, progress, deadline).run();
         truncator.onRebuilt();
@@ -1002,7 +1001,7 @@ public final class MysqlEngine extends SqlEngine {
         List<QueryResult> offlineMode = fences.queryOrNull(
                 "checking offline_mode", server, "SELECT @@global.offline_mode", Deadline.after(DISCONNECT_TIMEOUT));
         if (offlineMode != null && offlineMode.get(0).text(0, 0).equals("1")) {
-            throw killForWaitingCommits(server);
+            throw starter.killForWaitingCommits(server);
         }
     }
 

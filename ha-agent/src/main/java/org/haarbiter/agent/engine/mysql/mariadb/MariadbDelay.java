@@ -1,4 +1,4 @@
-package org.haarbiter.agent.engine.mysql.replication;
+package org.haarbiter.agent.engine.mysql.mariadb;
 
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.mysql.client.CommandRunner;
@@ -15,13 +15,13 @@ import org.slf4j.LoggerFactory;
  * it is given a relay log position to resume from. From then on it uses file positions instead of GTIDs, until
  * {@link #switchToGtid}.
  */
-public final class MariadbDelay {
+final class MariadbDelay {
     private static final Logger LOG = LoggerFactory.getLogger(MariadbDelay.class);
     private static final String OPERATION = "removing the replication delay";
 
     /** Stops the receiver thread, even if its source does not respond. */
     @FunctionalInterface
-    public interface ReceiverControl {
+    interface ReceiverControl {
         void stop(String operation, Deadline deadline) throws EngineException;
     }
 
@@ -33,7 +33,7 @@ public final class MariadbDelay {
      *
      * @return whether a delay was removed
      */
-    public static boolean remove(
+    static boolean remove(
             CommandRunner commands,
             ReceiverControl receiver,
             MariadbGtidSet applied,
@@ -66,14 +66,14 @@ public final class MariadbDelay {
      * True for a delayed replica. It need not apply its relay log before it is repointed: the candidate has all those
      * transactions and sends them again.
      */
-    public static boolean isDelayed(CommandRunner commands, Deadline deadline) throws EngineException {
+    static boolean isDelayed(CommandRunner commands, Deadline deadline) throws EngineException {
         QueryResult status =
                 commands.run(OPERATION, "SHOW SLAVE STATUS", deadline).get(0);
         return !status.isEmpty() && status.number(0, "SQL_Delay", 0) > 0;
     }
 
     /** Switches a server that has applied everything back to GTIDs. The rest of its relay log is dropped. */
-    public static void switchToGtid(CommandRunner commands, Deadline deadline) throws EngineException {
+    static void switchToGtid(CommandRunner commands, Deadline deadline) throws EngineException {
         commands.run(OPERATION, "STOP SLAVE SQL_THREAD;CHANGE MASTER TO MASTER_USE_GTID=slave_pos", deadline);
     }
 }

@@ -1,4 +1,4 @@
-package org.haarbiter.agent.engine.mysql.workarounds;
+package org.haarbiter.agent.engine.mysql.mariadb;
 
 import java.util.List;
 import org.haarbiter.agent.engine.mysql.checks.EventScheduler;
@@ -17,7 +17,7 @@ import org.haarbiter.common.time.Deadline;
  * definer. Turns it on for a primary only to undo that, or if events are managed and it ran on the previous primary.
  * Thread-safe.
  */
-public final class MariadbScheduler {
+final class MariadbScheduler {
     private static final String IS_FENCED = "@@global.read_only OR " + MariadbOfflineMode.IS_ON;
 
     /** Turns the scheduler on only if the server is still writable, so that a concurrent fence wins. */
@@ -37,23 +37,23 @@ public final class MariadbScheduler {
     /** The number of those that have ended. */
     private long endedSuspensions;
 
-    public MariadbScheduler(RunningEvents runningEvents) {
+    MariadbScheduler(RunningEvents runningEvents) {
         this.runningEvents = runningEvents;
     }
 
     /** Records the value of event_scheduler from a probe. */
-    public void onProbe(String value) {
+    void onProbe(String value) {
         enabled = value.equals("ON");
     }
 
     /** Records that a fence or a drain is about to turn the scheduler off. Must be followed by {@link #endSuspension}. */
-    public synchronized void beginSuspension() {
+    synchronized void beginSuspension() {
         activeSuspensions++;
         suspended |= enabled;
     }
 
     /** Records that the fence or drain has succeeded or failed. The next check turns the scheduler on if the server is writable. */
-    public synchronized void endSuspension() {
+    synchronized void endSuspension() {
         activeSuspensions--;
         endedSuspensions++;
     }
@@ -74,7 +74,7 @@ public final class MariadbScheduler {
     }
 
     /** Records a server restart, after which the configuration file determines the scheduler's state. */
-    public void onRestart() {
+    void onRestart() {
         suspended = false;
     }
 
@@ -83,7 +83,7 @@ public final class MariadbScheduler {
      *
      * @param adopted false to change nothing
      */
-    public void reconcile(MysqlConnection session, boolean adopted, Deadline deadline, ProblemCollector found)
+    void reconcile(MysqlConnection session, boolean adopted, Deadline deadline, ProblemCollector found)
             throws MysqlException {
         long ended = endedSuspensions();
         List<QueryResult> results = session.run(

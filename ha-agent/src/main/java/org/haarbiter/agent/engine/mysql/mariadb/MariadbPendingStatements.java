@@ -1,4 +1,4 @@
-package org.haarbiter.agent.engine.mysql.truncation;
+package org.haarbiter.agent.engine.mysql.mariadb;
 
 import java.util.List;
 import java.util.Set;
@@ -14,7 +14,7 @@ import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
  * groups of waiting commits, a statement does its work and then blocks before it is logged. After a kill, a TRUNCATE or a MyISAM write
  * would remain without a GTID, and the member would rejoin with different data.
  */
-public final class MariadbPendingStatements {
+final class MariadbPendingStatements {
     /** The first lines of a prepared transaction in InnoDB's status, up to its session. */
     private static final Pattern PREPARED = Pattern.compile(
             "^---TRANSACTION \\w+, ACTIVE \\(PREPARED\\).*\\n(?:[^-\\n].*\\n){0,3}?MariaDB thread id (\\d+),",
@@ -23,7 +23,7 @@ public final class MariadbPendingStatements {
     private MariadbPendingStatements() {}
 
     /** Queries the sessions that may be changing data, and InnoDB's transactions. SHOW and the arbiter's own queries also block on the log. */
-    public static String sql(MysqlSettings settings) {
+    static String sql(MysqlSettings settings) {
         return "SELECT ID, COALESCE(INFO LIKE 'XA %', 0) FROM information_schema.PROCESSLIST WHERE USER NOT IN ("
                 + SqlLiterals.quote(settings.agent().user()) + ","
                 + SqlLiterals.quote(settings.replication().user())
@@ -36,7 +36,7 @@ public final class MariadbPendingStatements {
      *
      * @param results the results of {@link #sql}
      */
-    public static Set<String> unprepared(List<QueryResult> results) {
+    static Set<String> unprepared(List<QueryResult> results) {
         Set<String> prepared = new TreeSet<>();
         Matcher transactions = PREPARED.matcher(results.get(1).text(0, "Status"));
         while (transactions.find()) {

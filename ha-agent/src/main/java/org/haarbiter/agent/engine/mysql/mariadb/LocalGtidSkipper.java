@@ -1,4 +1,4 @@
-package org.haarbiter.agent.engine.mysql.workarounds;
+package org.haarbiter.agent.engine.mysql.mariadb;
 
 import static org.haarbiter.common.model.position.MariadbGtidSet.parse;
 
@@ -30,10 +30,10 @@ import org.slf4j.LoggerFactory;
  * because it has the same sequence number. If the binary log proves that all local transactions are such statements,
  * strict mode is suspended for that one transaction. Local data changes are never skipped.
  */
-public final class LocalGtidSkipper {
+final class LocalGtidSkipper {
     private static final Logger LOG = LoggerFactory.getLogger(LocalGtidSkipper.class);
 
-    public static final int OUT_OF_ORDER = 1950;
+    static final int OUT_OF_ORDER = 1950;
 
     private static final Duration TIMEOUT = Duration.ofSeconds(10);
     private static final Duration SKIP_TIMEOUT = Duration.ofSeconds(3);
@@ -57,8 +57,7 @@ public final class LocalGtidSkipper {
      *
      * @param session stays usable
      */
-    public static void skip(Path dataDirectory, RebuildCoordinator rebuilds, MysqlConnection session)
-            throws MysqlException {
+    static void skip(Path dataDirectory, RebuildCoordinator rebuilds, MysqlConnection session) throws MysqlException {
         Deadline deadline = Deadline.after(TIMEOUT);
         List<QueryResult> results = session.run(
                 POSITIONS_SQL + ";SELECT @@global.server_id;SELECT @@global.log_bin_basename;SHOW BINARY LOGS",

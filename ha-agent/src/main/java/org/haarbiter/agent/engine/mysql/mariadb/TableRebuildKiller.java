@@ -1,4 +1,4 @@
-package org.haarbiter.agent.engine.mysql.workarounds;
+package org.haarbiter.agent.engine.mysql.mariadb;
 
 import java.util.ArrayList;
 import java.util.List;
@@ -18,7 +18,7 @@ import org.slf4j.LoggerFactory;
  * and runs the statement again when the source resends it. Other statements are left alone: a kill would leave a write to a non-transactional
  * table half done, and a table that is being repaired corrupt. For the command thread.
  */
-public final class TableRebuildKiller {
+final class TableRebuildKiller {
     private static final Logger LOG = LoggerFactory.getLogger(TableRebuildKiller.class);
 
     private static final String REBUILDS_SQL = "SELECT QUERY_ID FROM information_schema.PROCESSLIST WHERE"
@@ -26,17 +26,17 @@ public final class TableRebuildKiller {
 
     private final CommandRunner commands;
 
-    public TableRebuildKiller(CommandRunner commands) {
+    TableRebuildKiller(CommandRunner commands) {
         this.commands = commands;
     }
 
     /** True if {@link #kill} would find a statement. */
-    public boolean isRebuilding(Deadline deadline) throws EngineException {
+    boolean isRebuilding(Deadline deadline) throws EngineException {
         return !queryIds(deadline).isEmpty();
     }
 
     /** Kills the rebuilds, which stops the applier with an error. Works while the command session is blocked. True if there was one. */
-    public boolean kill(Deadline deadline) throws EngineException {
+    boolean kill(Deadline deadline) throws EngineException {
         List<String> queryIds = queryIds(deadline);
         for (String queryId : queryIds) {
             LOG.warn("a table rebuild keeps the applier from stopping: killing it");

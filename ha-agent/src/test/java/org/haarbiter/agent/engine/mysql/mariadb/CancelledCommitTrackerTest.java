@@ -1,4 +1,4 @@
-package org.haarbiter.agent.engine.mysql.workarounds;
+package org.haarbiter.agent.engine.mysql.mariadb;
 
 import static org.assertj.core.api.Assertions.assertThat;
 

@@ -1,4 +1,4 @@
-package org.haarbiter.agent.engine.mysql.workarounds;
+package org.haarbiter.agent.engine.mysql.mariadb;
 
 import static org.haarbiter.common.model.position.MariadbGtidSet.parse;
 
@@ -23,7 +23,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>Commands must not run concurrently; {@link #received} and {@link #lostMillis} are thread-safe.
  */
-public final class MariadbRelayLogRecovery {
+final class MariadbRelayLogRecovery {
     private static final Logger LOG = LoggerFactory.getLogger(MariadbRelayLogRecovery.class);
     private static final String OPERATION = "applying the relay logs from before the restart";
     private static final MariadbGtidSet EMPTY = parse("");
@@ -85,7 +85,7 @@ public final class MariadbRelayLogRecovery {
     }
 
     /** The relay log transactions that the current server process will apply; empty if unknown. */
-    public Position received() {
+    Position received() {
         return received;
     }
 
@@ -93,19 +93,19 @@ public final class MariadbRelayLogRecovery {
      * {@link org.haarbiter.agent.engine.ObservedData#lostMillis} of the current server process: 0 if the server was a
      * replica and its logs are complete.
      */
-    public long lostMillis() {
+    long lostMillis() {
         return complete ? 0 : -1;
     }
 
     /** Resets the state, because the server has a new process. */
-    public void onRestart() {
+    void onRestart() {
         complete = false;
         received = EMPTY;
         instance = "";
     }
 
     /** Records that the received transactions are being discarded, because they cannot be applied. */
-    public void onDropped(MariadbGtidSet applied) {
+    void onDropped(MariadbGtidSet applied) {
         if (!applied.covers(received)) {
             complete = false;
         }
@@ -113,7 +113,7 @@ public final class MariadbRelayLogRecovery {
     }
 
     /** True if recovery has already run for this server process. */
-    public boolean isRecovered(String serverInstance) {
+    boolean isRecovered(String serverInstance) {
         return instance.equals(serverInstance);
     }
 
@@ -124,7 +124,7 @@ public final class MariadbRelayLogRecovery {
      * @param serverInstance identifies the current server process
      * @param applied the server's applied position
      */
-    public void recover(CommandRunner commands, String serverInstance, MariadbGtidSet applied, Deadline deadline)
+    void recover(CommandRunner commands, String serverInstance, MariadbGtidSet applied, Deadline deadline)
             throws EngineException {
         QueryResult status =
                 commands.run(OPERATION, "SHOW SLAVE STATUS", deadline).get(0);
@@ -165,7 +165,7 @@ public final class MariadbRelayLogRecovery {
      *
      * @param status the replication status
      */
-    public void resume(CommandRunner commands, String serverInstance, QueryResult status, Deadline deadline)
+    void resume(CommandRunner commands, String serverInstance, QueryResult status, Deadline deadline)
             throws EngineException {
         MariadbGtidSet gtidSet = parse(status.text(0, "Gtid_IO_Pos"));
         startApplier(

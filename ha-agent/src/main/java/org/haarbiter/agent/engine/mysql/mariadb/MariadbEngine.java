@@ -1,4 +1,4 @@
-package org.haarbiter.agent.engine.mysql;
+package org.haarbiter.agent.engine.mysql.mariadb;
 
 import static org.haarbiter.common.model.position.MariadbGtidSet.parse;
 
@@ -20,6 +20,8 @@ import org.haarbiter.agent.engine.ProgressListener;
 import org.haarbiter.agent.engine.PromoteRequest;
 import org.haarbiter.agent.engine.RebuildOptions;
 import org.haarbiter.agent.engine.ReplicationThreads;
+import org.haarbiter.agent.engine.mysql.SqlEngine;
+import org.haarbiter.agent.engine.mysql.SqlObserver;
 import org.haarbiter.agent.engine.mysql.checks.CheckRunner;
 import org.haarbiter.agent.engine.mysql.checks.EventScheduler;
 import org.haarbiter.agent.engine.mysql.checks.MariadbEligibilityChecks;
@@ -42,19 +44,10 @@ import org.haarbiter.agent.engine.mysql.relaylog.RelayLogSettings;
 import org.haarbiter.agent.engine.mysql.replication.ApplierErrorTracker;
 import org.haarbiter.agent.engine.mysql.replication.ApplierStallDetector;
 import org.haarbiter.agent.engine.mysql.replication.MariadbChannels;
-import org.haarbiter.agent.engine.mysql.replication.MariadbDelay;
 import org.haarbiter.agent.engine.mysql.replication.ProbeResult;
 import org.haarbiter.agent.engine.mysql.replication.ReplicaStatus;
 import org.haarbiter.agent.engine.mysql.truncation.MariadbBinlogTail;
-import org.haarbiter.agent.engine.mysql.truncation.MariadbPendingStatements;
 import org.haarbiter.agent.engine.mysql.workarounds.AgentReplica;
-import org.haarbiter.agent.engine.mysql.workarounds.CancelledCommitTracker;
-import org.haarbiter.agent.engine.mysql.workarounds.LocalGtidSkipper;
-import org.haarbiter.agent.engine.mysql.workarounds.MariadbRelayLogRecovery;
-import org.haarbiter.agent.engine.mysql.workarounds.MariadbScheduler;
-import org.haarbiter.agent.engine.mysql.workarounds.PrivilegedWriteGuard;
-import org.haarbiter.agent.engine.mysql.workarounds.ServerIdReplacer;
-import org.haarbiter.agent.engine.mysql.workarounds.TableRebuildKiller;
 import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
@@ -193,7 +186,7 @@ public final class MariadbEngine extends SqlEngine {
     }
 
     @Override
-    void onClose() {
+    protected void onClose() {
         if (backupServer != null) {
             backupServer.close();
         }
@@ -346,7 +339,7 @@ public final class MariadbEngine extends SqlEngine {
         if (observation.writable()
                 && local.isAdopted()
                 && serverIds.onWriter(observation.instance(), observation.serverId())) {
-            wakeUpHousekeeper();
+            housekeeper.wakeUp();
         }
     }
 
@@ -367,7 +360,8 @@ public final class MariadbEngine extends SqlEngine {
                 local.kill(server, "its shutdown waits for commits that can no longer get an ack");
             } else if (observation.responded() && agentReplica.hasFailed()) {
                 agentReplica.onKilled();
-                killForRestart(server, "its commits wait for an ack that the agent has repeatedly failed to send");
+                starter.killForRestart(
+                        server, "its commits wait for an ack that the agent has repeatedly failed to send");
             }
         } catch (EngineException e) {
             LOG.warn("cannot kill the server, whose commits would wait forever: {}", e.getMessage());
@@ -380,16 +374,16 @@ public final class MariadbEngine extends SqlEngine {
     }
 
     @Override
-    void onDrainedShutdown(String instance) {
+    protected void onDrainedShutdown(String instance) {
         serverIds.onWritesKept(instance);
-        wakeUpHousekeeper();
+        housekeeper.wakeUp();
     }
 
     @Override
     public void markReleased() {
         super.markReleased();
         serverIds.onReleased();
-        wakeUpHousekeeper();
+        housekeeper.wakeUp();
     }
 
     @Override
@@ -456,7 +450,7 @@ public final class MariadbEngine extends SqlEngine {
     // Commands.
 
     @Override
-    void fenceClients(Duration timeout, GracePeriod gracePeriod) throws EngineException {
+    protected void fenceClients(Duration timeout, GracePeriod gracePeriod) throws EngineException {
         ServerProcess target = fences.fenceTarget();
         if (target == null) {
             return;
@@ -511,7 +505,7 @@ public final class MariadbEngine extends SqlEngine {
         }
         if (!stopped) {
             // The next check stops it.
-            wakeUpHousekeeper();
+            housekeeper.wakeUp();
         }
     }
 
@@ -556,7 +550,7 @@ public final class MariadbEngine extends SqlEngine {
             ServerProcess server = local.process();
             String obstacle = recoveryObstacle(server, deadline);
             if (obstacle == null) {
-                throw killForWaitingCommits(server);
+                throw starter.killForWaitingCommits(server);
             }
             LOG.warn("completing the unacknowledged commits, so the member may need a rebuild: {}", obstacle);
         }
@@ -667,7 +661,7 @@ public final class MariadbEngine extends SqlEngine {
     }
 
     @Override
-    boolean locksClientsOut() {
+    protected boolean locksClientsOut() {
         return offline;
     }
 
@@ -700,8 +694,7 @@ public final class MariadbEngine extends SqlEngine {
     }
 
     @Override
-    @Nullable
-    Observation drainWrites(ServerProcess server, Deadline deadline) throws EngineException {
+    protected @Nullable Observation drainWrites(ServerProcess server, Deadline deadline) throws EngineException {
         boolean privileged = privilegedWrites.hasActiveSession(deadline);
         Observation drained = drainWithScheduler(server, deadline);
         if (!privileged) {
@@ -724,7 +717,7 @@ public final class MariadbEngine extends SqlEngine {
     }
 
     @Override
-    String readOnlySql() {
+    protected String readOnlySql() {
         // An event whose definer can bypass read_only would keep writing.
         if (!controlsScheduler) {
             return "SET GLOBAL read_only=1";
@@ -734,13 +727,12 @@ public final class MariadbEngine extends SqlEngine {
     }
 
     @Override
-    String allowWritesSql() {
+    protected String allowWritesSql() {
         return ALLOW_WRITES;
     }
 
     @Override
-    @Nullable
-    Observation sealGroupChannel(Duration timeout) throws EngineException {
+    protected @Nullable Observation sealGroupChannel(Duration timeout) throws EngineException {
         String operation = "stopping the receiver thread";
         rebuilds.requireDataAllowingLogReset(operation);
         Deadline deadline = Deadline.after(timeout);
@@ -749,7 +741,7 @@ public final class MariadbEngine extends SqlEngine {
         serverIds.apply(commands, server.instance(), deadline);
         recoverRelayLog(server, deadline);
         List<QueryResult> results = stopReceiver(operation, deadline);
-        scheduleChannelRestart();
+        housekeeper.scheduleChannelRestart();
         if (results.isEmpty()) {
             return null;
         }
@@ -853,7 +845,8 @@ public final class MariadbEngine extends SqlEngine {
     }
 
     @Override
-    void enableWrites(PromoteRequest request, BooleanSupplier leaseValid, Duration timeout) throws EngineException {
+    protected void enableWrites(PromoteRequest request, BooleanSupplier leaseValid, Duration timeout)
+            throws EngineException {
         Deadline deadline = Deadline.after(timeout);
         requireAtMostOne(request.requiredAcks());
         boolean commitsWait = keepWaitingCommits(request, deadline);
@@ -862,7 +855,7 @@ public final class MariadbEngine extends SqlEngine {
         cancelledCommits.onPromoted(observer::hasApplied);
         serverIds.prepareWrites(commands, local.process().instance(), request.writerId(), deadline);
         // A rotation would queue behind the waiting commits.
-        boolean keepsLog = commitsWait || hasEnoughSyncReplicas(status, request);
+        boolean keepsLog = commitsWait || (status != null && status.hasEnoughSyncReplicas(request.requiredAcks()));
         if (!keepsLog || !observer.hasApplied(request.targetPosition())) {
             List<QueryResult> positions = commands.run(
                     "rotating the binary log", (keepsLog ? "DO 0" : NEW_BINARY_LOG) + ";" + POSITIONS_SQL, deadline);
@@ -870,9 +863,9 @@ public final class MariadbEngine extends SqlEngine {
                     positions.get(1), request.targetPosition(), new ApplierStallDetector(), false, deadline, deadline);
         }
         if (privilegedWrites.beforePromotion(local.process().instance(), deadline)) {
-            wakeUpHousekeeper();
+            housekeeper.wakeUp();
         }
-        if (isReceiving(status)) {
+        if (status != null && status.isReceiverStarted()) {
             enableWritesThenStop(request, allowWrites, leaseValid, deadline);
             return;
         }
@@ -1102,7 +1095,7 @@ public final class MariadbEngine extends SqlEngine {
                     commands.run(operation, "SHOW ALL SLAVES STATUS", deadline).get(0)));
             for (String channel : stopped) {
                 if (externalChannel.restartLater(channel)) {
-                    wakeUpHousekeeper();
+                    housekeeper.wakeUp();
                 } else {
                     commands.run(operation, "START SLAVE " + SqlLiterals.quote(channel) + " SQL_THREAD", deadline);
                 }
@@ -1123,7 +1116,7 @@ public final class MariadbEngine extends SqlEngine {
     }
 
     @Override
-    void removeOldSource(Duration timeout) throws EngineException {
+    protected void removeOldSource(Duration timeout) throws EngineException {
         Deadline deadline = Deadline.after(timeout);
         String operation = "removing the old source";
         ReplicaStatus status = observer.queryReplication(operation, deadline);
@@ -1133,12 +1126,12 @@ public final class MariadbEngine extends SqlEngine {
         if (status.semiSync().replicaEnabled()) {
             commands.run(operation, "SET GLOBAL rpl_semi_sync_slave_enabled=0", deadline);
         }
-        scheduleChannelRestart();
+        housekeeper.scheduleChannelRestart();
         EventScheduler.enable(commands, runningEvents, deadline);
     }
 
     @Override
-    void replicateFrom(FollowRequest request, Duration timeout) throws EngineException {
+    protected void replicateFrom(FollowRequest request, Duration timeout) throws EngineException {
         Deadline deadline = Deadline.after(timeout);
         String operation = "replicating from " + request.source();
         rebuilds.requireCompleteData(operation);
@@ -1167,7 +1160,7 @@ public final class MariadbEngine extends SqlEngine {
         String readOnlySql = "SET GLOBAL read_only=1;" + POSITIONS_SQL + ";" + observer.fullProbeSql();
         List<QueryResult> results = commands.run(operation + ": disabling writes", readOnlySql, deadline);
         ReplicaStatus status = observer.updateReplication(results, 2);
-        boolean stopped = !isReceiving(status) && !status.applierRunning();
+        boolean stopped = !status.isReceiverStarted() && !status.applierRunning();
         // A delayed replica's account changes only now, when a start would discard its relay log anyway.
         boolean replacesAccount = stopped
                 && !results.get(3).isEmpty()
@@ -1253,7 +1246,7 @@ public final class MariadbEngine extends SqlEngine {
         cancelledCommits.clear();
         serverIds.onWritesKept(server.instance());
         if (!semiSyncSql.isEmpty()) {
-            scheduleChannelRestart();
+            housekeeper.scheduleChannelRestart();
         }
         if (status.semiSync().sourceEnabled()) {
             commands.run(operation, "SET GLOBAL rpl_semi_sync_master_enabled=0", deadline);
@@ -1267,7 +1260,7 @@ public final class MariadbEngine extends SqlEngine {
     private void allowApplierWrites(ServerProcess server, Deadline deadline) throws EngineException {
         if (privilegedWrites.beforeApplier(server.instance(), deadline)) {
             // A check may have reported the setting.
-            wakeUpHousekeeper();
+            housekeeper.wakeUp();
         }
     }
 
@@ -1407,7 +1400,7 @@ public final class MariadbEngine extends SqlEngine {
                 LOG.warn("{}: cannot change the channel's options: {}", operation, e.getMessage());
                 commands.run(operation, semiSyncSql + "START SLAVE", deadline);
             }
-        } else if (sameSource && kept.hasApplier() && isReceiving(status)) {
+        } else if (sameSource && kept.hasApplier() && status.isReceiverStarted()) {
             commands.run(operation, semiSyncSql + "DO 0", deadline);
             if ((request.reconnect() || !semiSyncSql.isEmpty())
                     && !resetReceiver(request, operation, deadline)
@@ -1454,7 +1447,7 @@ public final class MariadbEngine extends SqlEngine {
     // Errant transactions and rebuilds.
 
     @Override
-    ErrantTransactionExporter.@Nullable Selection errantTransactions(
+    protected ErrantTransactionExporter.@Nullable Selection errantTransactions(
             String primaryPosition, ProbeResult probe, ReplicaStatus status, Deadline deadline) throws EngineException {
         String operation = "exporting the errant transactions";
         MariadbGtidSet primary = parse(primaryPosition);
@@ -1475,7 +1468,7 @@ public final class MariadbEngine extends SqlEngine {
     }
 
     @Override
-    void replaceData(HostPort donor, RebuildOptions options, ProgressListener progress, Deadline deadline)
+    protected void replaceData(HostPort donor, RebuildOptions options, ProgressListener progress, Deadline deadline)
             throws EngineException {
         new MariadbBackupRestore(rebuilds, preparer().unloggedGtids(), donor, options, tls, progress, deadline).run();
     }
