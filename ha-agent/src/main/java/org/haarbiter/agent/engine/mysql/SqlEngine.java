@@ -2,7 +2,6 @@ package org.haarbiter.agent.engine.mysql;
 
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
@@ -27,7 +26,7 @@ import org.haarbiter.agent.engine.mysql.client.FenceRunner;
 import org.haarbiter.agent.engine.mysql.client.LocalServer;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
-import org.haarbiter.agent.engine.mysql.client.QueryResult;
+import org.haarbiter.agent.engine.mysql.client.Query;
 import org.haarbiter.agent.engine.mysql.client.ReplicationTls;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
 import org.haarbiter.agent.engine.mysql.prepare.OriginalsRecorder;
@@ -35,7 +34,6 @@ import org.haarbiter.agent.engine.mysql.prepare.SqlPreparer;
 import org.haarbiter.agent.engine.mysql.rebuild.ErrantTransactionExporter;
 import org.haarbiter.agent.engine.mysql.rebuild.RebuildCoordinator;
 import org.haarbiter.agent.engine.mysql.relaylog.RelayLogFlusher;
-import org.haarbiter.agent.engine.mysql.relaylog.RelayLogSettings;
 import org.haarbiter.agent.engine.mysql.replication.ExternalChannel;
 import org.haarbiter.agent.engine.mysql.replication.ProbeResult;
 import org.haarbiter.agent.engine.mysql.replication.ReplicaStatus;
@@ -60,13 +58,6 @@ import org.slf4j.LoggerFactory;
  * implements the commands whose steps are the same on both.
  */
 public abstract class SqlEngine implements Engine, StatusQueries, ConfigChecker.EngineChecks, SqlHousekeeper.Tasks {
-    /**
-     * Rotates the binary log on a server that is about to become writable. The first write waits for a replica to
-     * connect, and the source scans the log from its start for each replica's position. With 32,000 transactions in the
-     * log, a replica received the next one after 44 to 70 ms on MySQL 9.7 and 126 to 137 ms on MariaDB 10.11. With a
-     * new log it took 20 to 28 ms and 4 to 6 ms.
-     */
-    protected static final String NEW_BINARY_LOG = "FLUSH NO_WRITE_TO_BINLOG BINARY LOGS";
 
     private static final Logger LOG = LoggerFactory.getLogger(SqlEngine.class);
 
@@ -427,10 +418,10 @@ public abstract class SqlEngine implements Engine, StatusQueries, ConfigChecker.
         if (sealed != null) {
             applied = protocol.parse(sealed.applied()).covers(protocol.parse(sealed.received()));
         } else {
-            List<QueryResult> results = commands.run("reading the sealed position", observer.fullProbeSql(), deadline);
-            applied = parseProbe(results.get(0))
+            FullProbe result = commands.run("reading the sealed position", observer.fullProbe(), deadline);
+            applied = onProbe(result.probe())
                     .applied()
-                    .covers(observer.updateReplication(results, 0).received());
+                    .covers(observer.updateReplication(result).received());
         }
         try {
             if (!applied) {
@@ -451,9 +442,8 @@ public abstract class SqlEngine implements Engine, StatusQueries, ConfigChecker.
     private void prepareRelayLog(ServerProcess server, Deadline deadline) throws EngineException {
         if (!relayLog.isAttachedTo(server.instance())) {
             // No probe has read the status of this process, as at the connection limit.
-            List<QueryResult> results =
-                    commands.run("locating the relay log", "SELECT " + RelayLogSettings.COLUMNS, deadline);
-            relayLog.onSettings(server.instance(), RelayLogSettings.of(results.get(0)));
+            relayLog.onSettings(
+                    server.instance(), commands.run("locating the relay log", SqlQueries.RELAY_LOG_SETTINGS, deadline));
         }
         relayLog.beforeReplication(deadline);
     }
@@ -520,16 +510,14 @@ public abstract class SqlEngine implements Engine, StatusQueries, ConfigChecker.
      */
     protected @Nullable Observation drainWrites(ServerProcess server, Deadline deadline) throws EngineException {
         String operation = "draining writes for a switchover";
+        Query<FullProbe> query = observer.fullProbe().after(SqlQueries.SAVE_WRITABLE, readOnlySql());
+        String verifyLogSql = verifyLogSql();
+        if (verifyLogSql != null) {
+            // With the binary log off, the position would omit the last commits.
+            query = query.followedBy(verifyLogSql);
+        }
         try {
-            return observer.toObservation(
-                    server,
-                    commands.tryRun(
-                            "SET @was_writable = NOT @@global.read_only;" + readOnlySql() + ";"
-                                    + observer.fullProbeSql()
-                                    // Otherwise the position would omit the last commits.
-                                    + (verifyLogSql() == null ? "" : ";" + verifyLogSql()),
-                            deadline),
-                    2);
+            return observer.toObservation(server, commands.tryRun(query, deadline));
         } catch (MysqlException e) {
             if (e.code() == MysqlException.NO_BINARY_LOGGING) {
                 // The server stays read-only.
@@ -547,10 +535,7 @@ public abstract class SqlEngine implements Engine, StatusQueries, ConfigChecker.
             Deadline recoveryDeadline = Deadline.after(Duration.ofMillis(1_500));
             // A server that was already read-only must stay so. After a reconnect the variable is unset, with the same
             // effect.
-            if (commands.run(operation, "SELECT @was_writable", recoveryDeadline)
-                    .get(0)
-                    .text(0, 0)
-                    .equals("1")) {
+            if (commands.run(operation, SqlQueries.WAS_WRITABLE, recoveryDeadline)) {
                 // The statement may have taken effect despite the error.
                 commands.run(operation, allowWritesSql(), recoveryDeadline);
             }
@@ -599,21 +584,15 @@ public abstract class SqlEngine implements Engine, StatusQueries, ConfigChecker.
         String operation = "exporting the errant transactions";
         Deadline deadline = Deadline.after(timeout);
         rebuilds.requireDataAllowingLogReset(operation);
-        List<QueryResult> results = commands.run(
-                operation, observer.fullProbeSql() + ";SELECT @@global.log_bin_basename; SHOW BINARY LOGS", deadline);
-        ProbeResult probe = parseProbe(results.get(0));
-        ReplicaStatus status = observer.updateReplication(results, 0);
+        record ExportState(FullProbe server, SqlQueries.BinaryLogs logs) {}
+        ExportState state =
+                commands.run(operation, observer.fullProbe().and(SqlQueries.BINARY_LOGS, ExportState::new), deadline);
+        ProbeResult probe = onProbe(state.server().probe());
+        ReplicaStatus status = observer.updateReplication(state.server());
         if (probe.writable()) {
             throw new EngineException(operation + ": the server is writable (must be fenced)");
         }
-        QueryResult logNames = results.get(results.size() - 1);
-        Path base = settings()
-                .dataDirectory()
-                .resolve(results.get(results.size() - 2).text(0, 0));
-        List<Path> logs = new ArrayList<>();
-        for (int i = 0; i < logNames.size(); i++) {
-            logs.add(base.resolveSibling(logNames.text(i, 0)));
-        }
+        List<Path> logs = state.logs().paths(dataDirectory());
         if (rebuilds.marker().isLogReset()) {
             return runExport(
                     logs, deadline, () -> rebuilds.exportResetLogs(probe.serverId(), logs, directory, deadline));

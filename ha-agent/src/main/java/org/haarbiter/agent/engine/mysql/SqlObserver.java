@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.BiFunction;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.HostUsage;
 import org.haarbiter.agent.engine.Observation;
@@ -20,8 +21,9 @@ import org.haarbiter.agent.engine.mysql.client.CommandRunner;
 import org.haarbiter.agent.engine.mysql.client.LocalServer;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
-import org.haarbiter.agent.engine.mysql.client.QueryResult;
+import org.haarbiter.agent.engine.mysql.client.Query;
 import org.haarbiter.agent.engine.mysql.client.ReconnectingMysqlConnection;
+import org.haarbiter.agent.engine.mysql.client.SelectedRow;
 import org.haarbiter.agent.engine.mysql.rebuild.RebuildCoordinator;
 import org.haarbiter.agent.engine.mysql.relaylog.RelayLogFlusher;
 import org.haarbiter.agent.engine.mysql.relaylog.RelayLogSettings;
@@ -60,6 +62,9 @@ import org.jspecify.annotations.Nullable;
  */
 public final class SqlObserver implements AutoCloseable {
     private static final int UNKNOWN_VARIABLE = 1193;
+
+    /** A constant, so that the JVM does not link it during a failover. */
+    private static final BiFunction<SelectedRow, ReplicationRows, FullProbe> TO_FULL_PROBE = FullProbe::new;
 
     private static final Problem LOG_CLOSED = Problem.critical(
             ProblemCode.UNSAFE_SERVER_SETTING,
@@ -193,9 +198,9 @@ public final class SqlObserver implements AutoCloseable {
                 attachedInstance = server.instance();
             }
             stallResolver.restoreSemiSync(statusConnection, server, deadline);
-            List<QueryResult> results = statusConnection.run(server, queries.replicationSql(), deadline);
-            relayLog.onSettings(server.instance(), RelayLogSettings.of(results.get(1)));
-            status = queries.parseReplication(results, probe.applied());
+            ReplicationRows rows = statusConnection.run(server, queries.replicationQuery(), deadline);
+            relayLog.onSettings(server.instance(), RelayLogSettings.of(rows.settings()));
+            status = queries.onReplication(rows, probe.applied());
             status = sourceErrors.adjust(status);
             lastStatus = status;
             statusFresh = true;
@@ -209,11 +214,7 @@ public final class SqlObserver implements AutoCloseable {
             replicaReader.refresh(statusConnection, server, status.semiSync().syncReplicas(), deadline);
             if (!databases.isLocated(server.instance())) {
                 databases.locate(
-                        server.instance(),
-                        Path.of(statusConnection
-                                .run(server, "SELECT @@global.datadir", deadline)
-                                .get(0)
-                                .text(0, 0)));
+                        server.instance(), Path.of(statusConnection.run(server, SqlQueries.DATA_DIRECTORY, deadline)));
             }
             if (probe.writable()) {
                 stallResolver.onWritable(
@@ -360,11 +361,7 @@ public final class SqlObserver implements AutoCloseable {
             if (e.code() != MysqlException.NO_BINARY_LOGGING) {
                 throw e;
             }
-            logClosed = statusConnection
-                    .run(server, "SELECT @@global.log_bin", deadline)
-                    .get(0)
-                    .text(0, 0)
-                    .equals("1");
+            logClosed = statusConnection.run(server, SqlQueries.LOG_BIN, deadline);
         }
         if (logClosed && (writable || wasWritable) && local.isAdopted()) {
             rebuilds.onLogClosed();
@@ -429,37 +426,32 @@ public final class SqlObserver implements AutoCloseable {
     }
 
     /**
-     * The statements of a full probe, which a command can append to its own; {@link #updateReplication} and
-     * {@link #toObservation} parse their results.
+     * Both status queries, which a command can append to its own statements. Pass the result to
+     * {@link #updateReplication} or {@link #toObservation}.
      */
-    public String fullProbeSql() {
-        return queries.probeSql() + ";" + queries.replicationSql();
+    public Query<FullProbe> fullProbe() {
+        return queries.probeQuery().and(queries.replicationQuery(), TO_FULL_PROBE);
     }
 
     /** Queries the current replication status for a command. */
     public ReplicaStatus queryReplication(String operation, Deadline deadline) throws EngineException {
-        return updateReplication(commands.run(operation, fullProbeSql(), deadline), 0);
+        return updateReplication(commands.run(operation, fullProbe(), deadline));
     }
 
-    /**
-     * The replication state in the results of {@link #fullProbeSql}.
-     *
-     * @param offset the index of the first of those results
-     */
-    public ReplicaStatus updateReplication(List<QueryResult> results, int offset) {
-        ReplicaStatus status = queries.parseReplication(
-                results.subList(offset + 1, results.size()),
-                queries.parseProbe(results.get(offset)).applied());
+    /** Records and returns the replication state that a command has just read. */
+    public ReplicaStatus updateReplication(FullProbe result) {
+        ReplicaStatus status = queries.onReplication(
+                result.replication(), queries.onProbe(result.probe()).applied());
         lastStatus = status;
         return status;
     }
 
     /**
-     * Builds an observation from a command's {@link #fullProbeSql} results. A command cannot determine the server's
+     * Builds an observation from a command's {@link #fullProbe}. A command cannot determine the server's
      * health, so that comes from the latest probe. Null if that probe was of another process, or found the server not
      * running.
      */
-    public @Nullable Observation toObservation(ServerProcess server, List<QueryResult> results, int offset) {
+    public @Nullable Observation toObservation(ServerProcess server, FullProbe result) {
         Observation previous = monitor.lastRunning(server.instance());
         if (previous == null || !relayLog.isAttachedTo(server.instance())) {
             return null;
@@ -468,8 +460,8 @@ public final class SqlObserver implements AutoCloseable {
                         previous.state(),
                         previous.detail(),
                         previous.instance(),
-                        queries.parseProbe(results.get(offset)),
-                        updateReplication(results, offset),
+                        queries.onProbe(result.probe()),
+                        updateReplication(result),
                         previous.lagMillis(),
                         previous.sourceLastSeenMillis(),
                         previous.waitingMillis(),

@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.net.ConnectException;
 import java.nio.file.NoSuchFileException;
 import java.time.Duration;
+import java.util.List;
 import java.util.Objects;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.Observation;
@@ -11,7 +12,9 @@ import org.haarbiter.agent.engine.mysql.client.LocalServer;
 import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
+import org.haarbiter.agent.engine.mysql.client.Query;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
+import org.haarbiter.agent.engine.mysql.client.SelectedRow;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
 import org.haarbiter.agent.engine.mysql.replication.ProbeResult;
 import org.haarbiter.agent.engine.probe.ProbeException;
@@ -28,7 +31,10 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Finds the server's process and sends it {@link StatusQueries#probeSql}, which takes no lock, on a dedicated connection. */
+/**
+ * Finds the server's process and sends it {@link StatusQueries#probeQuery}, which takes no lock, on a dedicated
+ * connection.
+ */
 public final class SqlProbe implements ServerProbe<ServerProcess> {
     private static final Logger LOG = LoggerFactory.getLogger(SqlProbe.class);
 
@@ -36,7 +42,8 @@ public final class SqlProbe implements ServerProbe<ServerProcess> {
     private static final long EXPECTED_STALL_MILLIS = 1_500;
 
     /** The only query that a server of an unsupported version gets. */
-    private static final String MINIMAL_PROBE_SQL = "SELECT @@server_id, @@version, @@global.read_only";
+    private static final Query<SelectedRow> MINIMAL_PROBE =
+            Query.select("@@server_id", "@@version", "@@global.read_only");
 
     private final MysqlSettings settings;
     private final StatusQueries queries;
@@ -285,7 +292,8 @@ public final class SqlProbe implements ServerProbe<ServerProcess> {
     @Override
     public void send() throws ProbeException {
         try {
-            Objects.requireNonNull(session).send(versionRejection == null ? queries.probeSql() : MINIMAL_PROBE_SQL);
+            Objects.requireNonNull(session)
+                    .send((versionRejection == null ? queries.probeQuery() : MINIMAL_PROBE).sql());
         } catch (MysqlException e) {
             throw toProbeException(e);
         }
@@ -306,11 +314,11 @@ public final class SqlProbe implements ServerProbe<ServerProcess> {
         Deadline deadline = Deadline.atNanos(deadlineNanos);
         ProbeResult probe;
         try {
-            QueryResult rows = Objects.requireNonNull(session).await(deadline).get(0);
+            List<QueryResult> results = Objects.requireNonNull(session).await(deadline);
             if (versionRejection != null) {
-                return unsupportedServer(rows, versionRejection);
+                return unsupportedServer(MINIMAL_PROBE.parse(results), versionRejection);
             }
-            probe = queries.parseProbe(rows);
+            probe = queries.onProbe(queries.probeQuery().parse(results));
         } catch (MysqlException e) {
             throw toProbeException(e);
         }
@@ -319,13 +327,15 @@ public final class SqlProbe implements ServerProbe<ServerProcess> {
         return probeListener.onResponse(probe, deadline);
     }
 
-    private Observation unsupportedServer(QueryResult rows, String reason) {
+    private Observation unsupportedServer(SelectedRow row, String reason) {
         // A word since MariaDB 12.
-        boolean writable = rows.text(0, 2).equals("0") || rows.text(0, 2).equals("OFF");
+        boolean writable = row.isOff("@@global.read_only")
+                || row.text("@@global.read_only").equals("OFF");
         monitor.recordWritable(writable);
         String instance = Objects.requireNonNull(monitor.server()).instance();
         return Observation.ofUnsupportedVersion(
-                new ServerStatus(ServerState.RUNNING, "", instance, rows.text(0, 0), rows.text(0, 1), writable),
+                new ServerStatus(
+                        ServerState.RUNNING, "", instance, row.text("@@server_id"), row.text("@@version"), writable),
                 reason);
     }
 

@@ -1,10 +1,9 @@
 package org.haarbiter.agent.engine.mysql;
 
-import java.util.List;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
-import org.haarbiter.agent.engine.mysql.client.QueryResult;
+import org.haarbiter.agent.engine.mysql.client.Query;
 import org.haarbiter.agent.engine.mysql.client.ReconnectingMysqlConnection;
-import org.haarbiter.agent.engine.mysql.relaylog.RelayLogSettings;
+import org.haarbiter.agent.engine.mysql.client.SelectedRow;
 import org.haarbiter.agent.engine.mysql.replication.ProbeResult;
 import org.haarbiter.agent.engine.mysql.replication.ReplicaStatus;
 import org.haarbiter.agent.process.ServerProcess;
@@ -15,15 +14,20 @@ import org.jspecify.annotations.Nullable;
 
 /** An engine's status queries, and the interpretation of their results. The probe thread and commands call it concurrently. */
 public interface StatusQueries {
-    /** The query that every probe runs; pass its result to {@link #parseProbe}. */
-    String probeSql();
+    /** The query that every probe runs. It takes no lock. */
+    Query<SelectedRow> probeQuery();
 
-    ProbeResult parseProbe(QueryResult rows);
+    /** Interprets a result of {@link #probeQuery}, and updates the engine's state from it. */
+    ProbeResult onProbe(SelectedRow row);
 
-    /** The statements whose results go to {@link #parseReplication}. The second has {@link RelayLogSettings#COLUMNS}. */
-    String replicationSql();
+    /** The query for the replication and semi-sync status, which may block. Its text can change between calls. */
+    Query<ReplicationRows> replicationQuery();
 
-    ReplicaStatus parseReplication(List<QueryResult> results, Position applied);
+    /**
+     * Interprets a result of {@link #replicationQuery}, and updates the engine's state from it. It compares
+     * consecutive results, so pass only a current one.
+     */
+    ReplicaStatus onReplication(ReplicationRows rows, Position applied);
 
     /** Reads the properties of a new server process that do not change while it runs. */
     void onAttach(ReconnectingMysqlConnection connection, ServerProcess server, Deadline deadline)

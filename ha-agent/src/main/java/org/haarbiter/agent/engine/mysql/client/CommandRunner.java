@@ -41,6 +41,11 @@ public final class CommandRunner implements AutoCloseable {
         }
     }
 
+    /** The same for a typed query. */
+    public <T> T run(String operation, Query<T> query, Deadline deadline) throws EngineException {
+        return query.parse(run(operation, query.sql(), deadline));
+    }
+
     /**
      * As {@link #run}, for a statement that is known to stall the server for up to a second. The server is not reported
      * as hung meanwhile.
@@ -59,6 +64,11 @@ public final class CommandRunner implements AutoCloseable {
         return commandConnection.run(local.process(), sql, deadline);
     }
 
+    /** The same for a typed query. */
+    public <T> T tryRun(Query<T> query, Deadline deadline) throws EngineException, MysqlException {
+        return query.parse(tryRun(query.sql(), deadline));
+    }
+
     /** The same for a query whose response the caller awaits in several intervals. */
     public List<QueryResult> tryRun(ResumableQuery query, Deadline deadline) throws EngineException, MysqlException {
         return commandConnection.run(local.process(), query, deadline);
@@ -67,6 +77,11 @@ public final class CommandRunner implements AutoCloseable {
     /** As {@link #tryRun}, on a separate session that may block for a minute without delaying other commands. */
     public List<QueryResult> tryRunSlow(String sql, Deadline deadline) throws EngineException, MysqlException {
         return slowConnection.run(local.process(), sql, deadline);
+    }
+
+    /** The same for a typed query. */
+    public <T> T tryRunSlow(Query<T> query, Deadline deadline) throws EngineException, MysqlException {
+        return query.parse(tryRunSlow(query.sql(), deadline));
     }
 
     /** Converts a failed statement into the failure of a command. After a lost connection it checks whether the server has exited. */

@@ -105,6 +105,12 @@ public final class FenceRunner implements AutoCloseable {
         return queryOrNull(step, server, new ResumableQuery(sql), deadline);
     }
 
+    /** The same for a typed query. */
+    public <T> @Nullable T queryOrNull(String step, ServerProcess server, Query<T> query, Deadline deadline) {
+        List<QueryResult> results = queryOrNull(step, server, query.sql(), deadline);
+        return results == null ? null : query.parse(results);
+    }
+
     /** The same for a query that the caller may attempt again. */
     public @Nullable List<QueryResult> queryOrNull(
             String step, ServerProcess server, ResumableQuery query, Deadline deadline) {

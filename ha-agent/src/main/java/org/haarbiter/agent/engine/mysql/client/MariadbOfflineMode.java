@@ -1,5 +1,7 @@
 package org.haarbiter.agent.engine.mysql.client;
 
+import java.util.List;
+
 /**
  * The statements that give MariaDB an equivalent of MySQL's {@code offline_mode}. Commits that wait for an ack block {@code read_only}.
  * Ending their wait would commit them, and a replaced primary would then have errant transactions. So a fence leaves them waiting, and puts
@@ -25,9 +27,19 @@ public final class MariadbOfflineMode {
     public static final String DISABLE =
             "SET GLOBAL init_connect=REPLACE(@@global.init_connect, " + SqlLiterals.quote(REJECTION) + ", '')";
 
-    /** Queries whether the server is offline, whether a commit waits for an ack, and whether the session of a commit was killed. */
-    public static final String STATUS_SQL =
-            "SELECT " + IS_ON + ", " + exists(WAITS) + ", " + exists("COMMAND='Killed' AND " + COMMITS);
+    private static final String HAS_WAITING_COMMIT = exists(WAITS);
+    private static final String HAS_KILLED_COMMIT = exists("COMMAND='Killed' AND " + COMMITS);
+
+    public static final Query<Status> STATUS = Query.select(IS_ON, HAS_WAITING_COMMIT, HAS_KILLED_COMMIT)
+            .map(row -> new Status(row.isOn(IS_ON), row.isOn(HAS_WAITING_COMMIT), row.isOn(HAS_KILLED_COMMIT)));
+
+    /**
+     * The mode, and the commits that it holds back.
+     *
+     * @param hasWaitingCommit true if a commit waits for an ack
+     * @param hasKilledCommit true if the session of a waiting or queued commit was killed
+     */
+    public record Status(boolean offline, boolean hasWaitingCommit, boolean hasKilledCommit) {}
 
     /** Disconnects all clients on TCP, for an agent that cannot reset their connections. Their commits keep waiting. */
     public static final String DISCONNECT_REMOTE_CLIENTS = killSoftly("HOST LIKE '%:%' AND COMMAND<>'Binlog Dump'");
@@ -82,6 +94,11 @@ public final class MariadbOfflineMode {
                 + ",'system user','event_scheduler','unauthenticated user','') AND (COMMAND<>'Binlog Dump' OR " + IS_ON
                 + ")" + (connectionsReset ? " AND NOT (HOST LIKE '%:%' AND COALESCE(" + COMMITS + ", 0))" : "")
                 + ") DO KILL SOFT s.ID; END FOR; END;SELECT " + IS_ON;
+    }
+
+    /** True if the response to {@link #disconnectSql} shows the server in offline mode. */
+    public static boolean isOnAfterDisconnect(List<QueryResult> results) {
+        return results.get(results.size() - 1).text(0, 0).equals("1");
     }
 
     /** A value of {@code init_connect} as the operator has set it. */

@@ -318,6 +318,11 @@ public final class MysqlConnection implements AutoCloseable {
         return await(deadline);
     }
 
+    /** The same for a typed query. */
+    public <T> T run(Query<T> query, Deadline deadline) throws MysqlException {
+        return query.parse(run(query.sql(), deadline));
+    }
+
     /** As {@link #run(String, Deadline)}, but resumes the wait if this query's own response is outstanding. */
     public List<QueryResult> run(ResumableQuery query, Deadline deadline) throws MysqlException {
         if (!pending || lastQuery != query) {

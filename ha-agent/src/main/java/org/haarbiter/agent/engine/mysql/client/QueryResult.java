@@ -40,6 +40,15 @@ public final class QueryResult {
         return value == null ? "" : value;
     }
 
+    /** The {@linkplain #text(int, String) value} of this column in each row. */
+    public List<String> column(String column) {
+        List<String> values = new ArrayList<>();
+        for (int row = 0; row < rows.size(); row++) {
+            values.add(text(row, column));
+        }
+        return values;
+    }
+
     /** The value for a name in a two-column result, such as that of SHOW STATUS; empty if the name is absent. */
     public String variable(String name) {
         for (int i = 0; i < rows.size(); i++) {

@@ -69,6 +69,11 @@ public final class ReconnectingMysqlConnection implements AutoCloseable {
         return withSession(server, deadline, s -> s.run(sql, deadline));
     }
 
+    /** The same for a typed query. */
+    public <T> T run(ServerProcess server, Query<T> query, Deadline deadline) throws MysqlException {
+        return query.parse(run(server, query.sql(), deadline));
+    }
+
     /** Runs the query, or resumes the wait for its response. */
     public List<QueryResult> run(ServerProcess server, ResumableQuery query, Deadline deadline) throws MysqlException {
         return withSession(server, deadline, s -> s.run(query, deadline));

@@ -7,15 +7,15 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.locks.LockSupport;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.haarbiter.agent.engine.EngineException;
+import org.haarbiter.agent.engine.mysql.SqlQueries;
 import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
-import org.haarbiter.agent.engine.mysql.client.QueryResult;
+import org.haarbiter.agent.engine.mysql.client.Query;
 import org.haarbiter.agent.engine.mysql.rebuild.ExternalTools;
 import org.haarbiter.agent.engine.mysql.rebuild.MariadbErrantTransactions;
 import org.haarbiter.agent.engine.mysql.rebuild.RebuildCoordinator;
@@ -48,7 +48,13 @@ final class LocalGtidSkipper {
                     // comments.
                     + "|BINLOG '|[A-Za-z0-9+/=]+|'/\\*.*");
 
-    private static final String POSITIONS_SQL = "SELECT @@global.gtid_slave_pos, @@global.gtid_binlog_state";
+    private record History(MariadbQueries.Positions positions, String serverId) {}
+
+    private record LoggedHistory(History history, SqlQueries.BinaryLogs logs) {}
+
+    private static final Query<LoggedHistory> LOGGED_HISTORY = MariadbQueries.POSITIONS
+            .and(MariadbQueries.SERVER_ID, History::new)
+            .and(SqlQueries.BINARY_LOGS, LoggedHistory::new);
 
     private LocalGtidSkipper() {}
 
@@ -59,19 +65,14 @@ final class LocalGtidSkipper {
      */
     static void skip(Path dataDirectory, RebuildCoordinator rebuilds, MysqlConnection session) throws MysqlException {
         Deadline deadline = Deadline.after(TIMEOUT);
-        List<QueryResult> results = session.run(
-                POSITIONS_SQL + ";SELECT @@global.server_id;SELECT @@global.log_bin_basename;SHOW BINARY LOGS",
-                deadline);
-        String applied = results.get(0).text(0, 0);
+        LoggedHistory server = session.run(LOGGED_HISTORY, deadline);
+        History history = server.history();
+        String applied = history.positions().replicated();
         MariadbErrantTransactions errant = new MariadbErrantTransactions(
-                parse(applied), parse(results.get(0).text(0, 1)), parse(applied));
-        Path base = dataDirectory.resolve(results.get(2).text(0, 0));
-        List<Path> logs = new ArrayList<>();
-        for (int i = 0; i < results.get(3).size(); i++) {
-            logs.add(base.resolveSibling(results.get(3).text(i, 0)));
-        }
+                parse(applied), parse(history.positions().logged()), parse(applied));
+        List<Path> logs = server.logs().paths(dataDirectory);
         try {
-            if (errant.isEmpty() || !isHarmless(rebuilds, errant, results.get(1).text(0, 0), logs, deadline)) {
+            if (errant.isEmpty() || !isHarmless(rebuilds, errant, history.serverId(), logs, deadline)) {
                 return;
             }
         } catch (EngineException | IOException e) {
@@ -82,7 +83,7 @@ final class LocalGtidSkipper {
         try {
             session.run("SET GLOBAL gtid_strict_mode=0;START SLAVE SQL_THREAD", deadline);
             Deadline skipDeadline = Deadline.after(SKIP_TIMEOUT);
-            while (session.run(POSITIONS_SQL, deadline).get(0).text(0, 0).equals(applied)
+            while (session.run(MariadbQueries.POSITIONS, deadline).replicated().equals(applied)
                     && !skipDeadline.hasPassed()) {
                 LockSupport.parkNanos(POLL_NANOS);
             }

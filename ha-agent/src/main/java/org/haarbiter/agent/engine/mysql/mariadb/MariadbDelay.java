@@ -2,7 +2,6 @@ package org.haarbiter.agent.engine.mysql.mariadb;
 
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.mysql.client.CommandRunner;
-import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
 import org.haarbiter.common.model.position.MariadbGtidSet;
 import org.haarbiter.common.time.Deadline;
@@ -40,24 +39,23 @@ final class MariadbDelay {
             MariadbGtidSet target,
             Deadline deadline)
             throws EngineException {
-        QueryResult status =
-                commands.run(OPERATION, "SHOW SLAVE STATUS", deadline).get(0);
-        if (status.isEmpty() || status.number(0, "SQL_Delay", 0) <= 0) {
+        MariadbChannelStatus status = commands.run(OPERATION, MariadbChannelStatus.QUERY, deadline);
+        if (!status.isDelayed()) {
             return false;
         }
-        MariadbGtidSet received = MariadbGtidSet.parse(status.text(0, "Gtid_IO_Pos"));
+        MariadbGtidSet received = status.received();
         if (!applied.union(received).covers(target)) {
             return false;
         }
-        LOG.warn("{} of {} s", OPERATION, status.text(0, "SQL_Delay"));
+        LOG.warn("{} of {} s", OPERATION, status.delaySeconds());
         receiver.stop(OPERATION, deadline);
-        QueryResult stoppedStatus = commands.run(OPERATION, "STOP SLAVE SQL_THREAD;SHOW SLAVE STATUS", deadline)
-                .get(1);
+        MariadbChannelStatus stoppedStatus =
+                commands.run(OPERATION, MariadbChannelStatus.QUERY.after("STOP SLAVE SQL_THREAD"), deadline);
         commands.run(
                 OPERATION,
                 "CHANGE MASTER TO MASTER_DELAY=0, RELAY_LOG_FILE="
-                        + SqlLiterals.quote(stoppedStatus.text(0, "Relay_Log_File")) + ", RELAY_LOG_POS="
-                        + stoppedStatus.number(0, "Relay_Log_Pos", 4) + ";START SLAVE SQL_THREAD",
+                        + SqlLiterals.quote(stoppedStatus.relayLogFile()) + ", RELAY_LOG_POS="
+                        + stoppedStatus.relayLogOffset() + ";START SLAVE SQL_THREAD",
                 deadline);
         return true;
     }
@@ -67,9 +65,7 @@ final class MariadbDelay {
      * transactions and sends them again.
      */
     static boolean isDelayed(CommandRunner commands, Deadline deadline) throws EngineException {
-        QueryResult status =
-                commands.run(OPERATION, "SHOW SLAVE STATUS", deadline).get(0);
-        return !status.isEmpty() && status.number(0, "SQL_Delay", 0) > 0;
+        return commands.run(OPERATION, MariadbChannelStatus.QUERY, deadline).isDelayed();
     }
 
     /** Switches a server that has applied everything back to GTIDs. The rest of its relay log is dropped. */

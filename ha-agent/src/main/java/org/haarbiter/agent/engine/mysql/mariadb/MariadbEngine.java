@@ -3,15 +3,14 @@ package org.haarbiter.agent.engine.mysql.mariadb;
 import static org.haarbiter.common.model.position.MariadbGtidSet.parse;
 
 import java.io.IOException;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
-import java.util.stream.Collectors;
-import java.util.stream.IntStream;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.FollowRequest;
 import org.haarbiter.agent.engine.GracePeriod;
@@ -20,8 +19,10 @@ import org.haarbiter.agent.engine.ProgressListener;
 import org.haarbiter.agent.engine.PromoteRequest;
 import org.haarbiter.agent.engine.RebuildOptions;
 import org.haarbiter.agent.engine.ReplicationThreads;
+import org.haarbiter.agent.engine.mysql.FullProbe;
+import org.haarbiter.agent.engine.mysql.ReplicationRows;
 import org.haarbiter.agent.engine.mysql.SqlEngine;
-import org.haarbiter.agent.engine.mysql.SqlObserver;
+import org.haarbiter.agent.engine.mysql.SqlQueries;
 import org.haarbiter.agent.engine.mysql.checks.CheckRunner;
 import org.haarbiter.agent.engine.mysql.checks.EventScheduler;
 import org.haarbiter.agent.engine.mysql.checks.MariadbEligibilityChecks;
@@ -30,11 +31,14 @@ import org.haarbiter.agent.engine.mysql.checks.PrivilegedSessions;
 import org.haarbiter.agent.engine.mysql.client.MariadbOfflineMode;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
+import org.haarbiter.agent.engine.mysql.client.Query;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.client.ReconnectingMysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.ResumableQuery;
+import org.haarbiter.agent.engine.mysql.client.SelectedRow;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
 import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
+import org.haarbiter.agent.engine.mysql.mariadb.MariadbQueries.Positions;
 import org.haarbiter.agent.engine.mysql.rebuild.BackupServer;
 import org.haarbiter.agent.engine.mysql.rebuild.ErrantTransactionExporter;
 import org.haarbiter.agent.engine.mysql.rebuild.ExternalTools;
@@ -86,6 +90,22 @@ public final class MariadbEngine extends SqlEngine {
     private static final long STALLED_SHUTDOWN_NANOS = 5_000_000_000L;
     private static final Duration WAIT_STEP = Duration.ofMillis(200);
     private static final long UNLIMITED_TIMEOUT_MILLIS = 3_600_000;
+
+    static final Query<SelectedRow> PROBE = Query.select(
+            "@@global.server_id",
+            "@@version",
+            "@@global.read_only",
+            "@@global.gtid_slave_pos",
+            "@@global.gtid_binlog_state",
+            "@@global.event_scheduler",
+            "@@thread_handling",
+            MariadbOfflineMode.IS_ON);
+
+    private static final Query<Stopped> STOP =
+            MariadbQueries.POSITIONS.and(PROBE, Stopped::new).after("STOP SLAVE");
+
+    private record Stopped(Positions positions, SelectedRow probe) {}
+
     private static final String MAX_ACK_TIMEOUT = "4294967295";
 
     private static final String ALLOW_WRITES = "SET GLOBAL read_only=0";
@@ -94,18 +114,6 @@ public final class MariadbEngine extends SqlEngine {
 
     /** The error for a missing or corrupt replication metadata file, or a relay log that it refers to. */
     private static final int MASTER_INFO_ERROR = 1201;
-
-    /**
-     * Queries the applied position and each server's last GTID in the binary log. The latter reveals diverged
-     * histories.
-     */
-    private static final String POSITIONS_SQL = "SELECT @@global.gtid_slave_pos, @@global.gtid_binlog_state";
-
-    /** Follows a statement that reads the counter of cancelled commits, so that the position contains them. */
-    private static final String LOG_STATE_SQL =
-            "SELECT @@global.gtid_binlog_state, @@global.rpl_semi_sync_master_enabled, @@global.read_only";
-
-    private static final String CANCELLED_COMMITS = "Rpl_semi_sync_master_no_tx";
 
     /** A further column for MariaDB 11.5 and newer: see {@link #waitCounterSuspect}. */
     private static final String WAITING_SESSIONS_COLUMN = " /*M!110500 , (SELECT COUNT(*) FROM"
@@ -193,41 +201,31 @@ public final class MariadbEngine extends SqlEngine {
     }
 
     @Override
-    public String probeSql() {
-        return "SELECT @@global.server_id, @@version, @@global.read_only, @@global.gtid_slave_pos, @@global.gtid_binlog_state,"
-                + " @@global.event_scheduler, @@thread_handling, " + MariadbOfflineMode.IS_ON;
+    public Query<SelectedRow> probeQuery() {
+        return PROBE;
     }
 
     @Override
-    public ProbeResult parseProbe(QueryResult rows) {
-        scheduler.onProbe(rows.text(0, 5));
-        boolean isOffline = rows.text(0, 7).equals("1");
+    public ProbeResult onProbe(SelectedRow row) {
+        scheduler.onProbe(row.text("@@global.event_scheduler"));
+        boolean isOffline = row.isOn(MariadbOfflineMode.IS_ON);
         offline = isOffline;
         return new ProbeResult(
-                rows.text(0, 0),
-                rows.text(0, 1),
-                rows.text(0, 2).equals("0") && !isOffline,
-                preparer().unloggedGtids().position(rows.text(0, 3), rows.text(0, 4)),
+                row.text("@@global.server_id"),
+                row.text("@@version"),
+                row.isOff("@@global.read_only") && !isOffline,
+                preparer()
+                        .unloggedGtids()
+                        .position(row.text("@@global.gtid_slave_pos"), row.text("@@global.gtid_binlog_state")),
                 "",
                 purged,
-                rows.text(0, 6));
+                row.text("@@thread_handling"));
     }
 
-    /** Reads the purged GTIDs: the oldest binary log starts with the newest GTIDs of the purged logs before it. */
     @Override
     public void refreshMetadata(ReconnectingMysqlConnection connection, ServerProcess server, Deadline deadline)
             throws MysqlException {
-        // This statement blocks while commits wait for acks.
-        QueryResult events =
-                connection.run(server, "SHOW BINLOG EVENTS LIMIT 4", deadline).get(0);
-        for (int i = 0; i < events.size(); i++) {
-            if (events.text(i, "Event_type").equals("Gtid_list")) {
-                purged =
-                        parse(events.text(i, "Info").replaceAll("[\\[\\]]", "")).toString();
-                return;
-            }
-        }
-        purged = "";
+        purged = connection.run(server, MariadbQueries.PURGED_GTIDS, deadline);
     }
 
     private static MariadbGtidSet union(Position a, Position b) {
@@ -235,43 +233,39 @@ public final class MariadbEngine extends SqlEngine {
     }
 
     @Override
-    public String replicationSql() {
-        return "SHOW SLAVE STATUS;"
-                + "SELECT @@global.max_connections AS MAX_CONNECTIONS, @@global.rpl_semi_sync_master_enabled AS"
-                + " SOURCE_ENABLED, @@global.rpl_semi_sync_master_timeout AS SOURCE_TIMEOUT,"
-                + " @@global.rpl_semi_sync_master_wait_no_slave AS SOURCE_WAITS,"
-                + " @@global.rpl_semi_sync_master_wait_point AS SOURCE_POINT,"
-                + " @@global.rpl_semi_sync_slave_enabled AS REPLICA_ENABLED, " + RelayLogSettings.COLUMNS
-                + (waitCounterSuspect ? WAITING_SESSIONS_COLUMN : "") + ";"
-                + "SHOW GLOBAL STATUS WHERE Variable_name IN ('Rpl_semi_sync_master_status',"
+    public Query<ReplicationRows> replicationQuery() {
+        String settingsSql =
+                "SELECT @@global.max_connections AS MAX_CONNECTIONS, @@global.rpl_semi_sync_master_enabled AS"
+                        + " SOURCE_ENABLED, @@global.rpl_semi_sync_master_timeout AS SOURCE_TIMEOUT,"
+                        + " @@global.rpl_semi_sync_master_wait_no_slave AS SOURCE_WAITS,"
+                        + " @@global.rpl_semi_sync_master_wait_point AS SOURCE_POINT,"
+                        + " @@global.rpl_semi_sync_slave_enabled AS REPLICA_ENABLED, " + RelayLogSettings.COLUMNS
+                        + (waitCounterSuspect ? WAITING_SESSIONS_COLUMN : "");
+        String countersSql = "SHOW GLOBAL STATUS WHERE Variable_name IN ('Rpl_semi_sync_master_status',"
                 + "'Rpl_semi_sync_master_clients','Rpl_semi_sync_master_wait_sessions','Rpl_semi_sync_master_yes_tx',"
-                + "'Rpl_semi_sync_master_no_times','" + CANCELLED_COMMITS + "','Binlog_bytes_written',"
+                + "'Rpl_semi_sync_master_no_times','" + MariadbQueries.UNACKED_COMMITS_COUNTER
+                + "','Binlog_bytes_written',"
                 + "'Rpl_semi_sync_slave_status','Slave_received_heartbeats','Threads_connected',"
-                + "'Connection_errors_max_connections','Uptime','Uptime_since_flush_status');" + LOG_STATE_SQL;
+                + "'Connection_errors_max_connections','Uptime','Uptime_since_flush_status')";
+        return ReplicationRows.query(MariadbChannelStatus.QUERY.sql(), settingsSql, countersSql)
+                .and(MariadbQueries.LOG_STATE, ReplicationRows::withLogState);
     }
 
     @Override
-    public ReplicaStatus parseReplication(List<QueryResult> results, Position applied) {
-        QueryResult channel = results.get(0);
-        QueryResult settings = results.get(1);
-        QueryResult counters = results.get(2);
-        trackCancelledCommits(counters, results.get(3));
-        boolean configured = !channel.isEmpty()
-                && !channel.text(0, "Master_Host").isEmpty()
-                && channel.number(0, "Master_Port", 0) > 0;
+    public ReplicaStatus onReplication(ReplicationRows rows, Position applied) {
+        MariadbChannelStatus channel = new MariadbChannelStatus(rows.channel());
+        QueryResult settings = rows.settings();
+        QueryResult counters = rows.counters();
+        trackCancelledCommits(MariadbQueries.UnackedCommits.of(counters, Objects.requireNonNull(rows.logState())));
+        boolean configured = channel.exists() && !channel.sourceHost().isEmpty() && channel.sourcePort() > 0;
         ReplicaStatus.ReceiverState receiver = ReplicaStatus.ReceiverState.STOPPED;
-        boolean applierRunning =
-                configured && channel.text(0, "Slave_SQL_Running").equals("Yes");
+        boolean applierRunning = configured && channel.applierRunning();
         Position received = union(applied, relayRecovery.received());
         if (configured) {
-            receiver = switch (channel.text(0, "Slave_IO_Running")) {
-                case "Yes" -> ReplicaStatus.ReceiverState.RUNNING;
-                case "No" -> ReplicaStatus.ReceiverState.STOPPED;
-                default -> ReplicaStatus.ReceiverState.CONNECTING;
-            };
+            receiver = channel.receiver();
             // With both threads stopped the relay log does not count: the next start discards it.
             if (applierRunning || receiver != ReplicaStatus.ReceiverState.STOPPED) {
-                received = union(received, parse(channel.text(0, "Gtid_IO_Pos")));
+                received = union(received, channel.received());
             }
         }
         boolean sourceEnabled = settings.text(0, "SOURCE_ENABLED").equals("1");
@@ -292,18 +286,16 @@ public final class MariadbEngine extends SqlEngine {
                                 && !driftDetector.wasDisabledExternally(
                                         counters.number("Rpl_semi_sync_master_no_times", -1))));
         return new ReplicaStatus(
-                configured
-                        ? new HostPort(channel.text(0, "Master_Host"), (int) channel.number(0, "Master_Port", 0))
-                        : null,
+                configured ? new HostPort(channel.sourceHost(), channel.sourcePort()) : null,
                 receiver,
-                configured ? (int) channel.number(0, "Last_IO_Errno", 0) : 0,
-                configured ? channel.text(0, "Last_IO_Error") : "",
+                configured ? channel.receiverErrno() : 0,
+                configured ? channel.receiverError() : "",
                 applierRunning,
-                configured ? (int) channel.number(0, "Last_SQL_Errno", 0) : 0,
-                configured ? channel.text(0, "Last_SQL_Error") : "",
+                configured ? channel.applierErrno() : 0,
+                configured ? channel.applierError() : "",
                 received,
                 configured ? counters.variable("Slave_received_heartbeats") : "",
-                configured ? channel.text(0, "Master_Log_File") + " " + channel.text(0, "Read_Master_Log_Pos") : "",
+                configured ? channel.sourceLogFile() + " " + channel.sourceLogOffset() : "",
                 new ReplicaStatus.SemiSyncState(
                         settings.text(0, "REPLICA_ENABLED").equals("1"),
                         counters.variable("Rpl_semi_sync_slave_status").equals("ON"),
@@ -319,13 +311,12 @@ public final class MariadbEngine extends SqlEngine {
                         counters.number("Connection_errors_max_connections", 0)));
     }
 
-    private void trackCancelledCommits(QueryResult counters, QueryResult logState) {
+    private void trackCancelledCommits(MariadbQueries.UnackedCommits unacked) {
         cancelledCommits.update(
-                counters.number(CANCELLED_COMMITS, 0)
-                        + stallResolver.agentReplica().acks(),
-                () -> parse(logState.text(0, 0)),
-                local.isAdopted() && logState.text(0, 1).equals("1"),
-                logState.text(0, 2).equals("0"));
+                unacked.count() + stallResolver.agentReplica().acks(),
+                () -> parse(unacked.logged()),
+                local.isAdopted() && unacked.semiSyncEnabled(),
+                unacked.writable());
     }
 
     @Override
@@ -516,7 +507,7 @@ public final class MariadbEngine extends SqlEngine {
      */
     private boolean disconnectOrGoOffline(ServerProcess target, ResumableQuery disconnect, Deadline deadline) {
         List<QueryResult> results = fences.queryOrNull("disconnecting clients", target, disconnect, deadline);
-        if (results == null || !results.get(results.size() - 1).text(0, 0).equals("1")) {
+        if (results == null || !MariadbOfflineMode.isOnAfterDisconnect(results)) {
             return false;
         }
         offline = true;
@@ -524,15 +515,15 @@ public final class MariadbEngine extends SqlEngine {
         return true;
     }
 
-    /** The result of {@link MariadbOfflineMode#STATUS_SQL}; null if the server is not offline. A replica is not queried. */
-    private @Nullable QueryResult offlineStatus(Deadline deadline) throws EngineException {
+    /** Null if the server is not offline. A replica is not queried. */
+    private MariadbOfflineMode.@Nullable Status offlineStatus(Deadline deadline) throws EngineException {
         ReplicaStatus status = observer.lastReplication();
         if (!offline && status != null && !status.semiSync().sourceEnabled()) {
             return null;
         }
-        QueryResult result = commands.run("checking for waiting commits", MariadbOfflineMode.STATUS_SQL, deadline)
-                .get(0);
-        return result.text(0, 0).equals("1") ? result : null;
+        MariadbOfflineMode.Status result =
+                commands.run("checking for waiting commits", MariadbOfflineMode.STATUS, deadline);
+        return result.offline() ? result : null;
     }
 
     /**
@@ -542,11 +533,11 @@ public final class MariadbEngine extends SqlEngine {
      * @throws EngineException also if it has killed the server
      */
     private void removeWaitingCommits(Deadline deadline) throws EngineException {
-        QueryResult status = offlineStatus(deadline);
+        MariadbOfflineMode.Status status = offlineStatus(deadline);
         if (status == null) {
             return;
         }
-        if (status.text(0, 1).equals("1")) {
+        if (status.hasWaitingCommit()) {
             ServerProcess server = local.process();
             String obstacle = recoveryObstacle(server, deadline);
             if (obstacle == null) {
@@ -567,15 +558,12 @@ public final class MariadbEngine extends SqlEngine {
             return "crash recovery might not undo the statements of the sessions " + sessions;
         }
         // Recovery also removes a commit that is missing from the redo log, if innodb_flush_log_at_trx_commit is not 3.
-        List<QueryResult> results = commands.run(
+        MariadbQueries.LastCommit lastCommit = commands.run(
                 "locating the unacknowledged commits",
-                "FLUSH NO_WRITE_TO_BINLOG ENGINE LOGS;SELECT @@global.log_bin_basename;SHOW STATUS LIKE 'Binlog_snapshot_%'",
+                MariadbQueries.LAST_COMMIT.after("FLUSH NO_WRITE_TO_BINLOG ENGINE LOGS"),
                 deadline);
-        Path log = dataDirectory()
-                .resolve(results.get(1).text(0, 0))
-                .resolveSibling(results.get(2).variable("Binlog_snapshot_file"));
         try {
-            return MariadbBinlogTail.isRemovable(log, results.get(2).number("Binlog_snapshot_position", 0))
+            return MariadbBinlogTail.isRemovable(lastCommit.path(settings().dataDirectory()), lastCommit.offset())
                     ? null
                     : "crash recovery cannot undo DDL, XA or a write to a non-transactional table";
         } catch (IOException e) {
@@ -583,16 +571,16 @@ public final class MariadbEngine extends SqlEngine {
         }
     }
 
-    /** Gives the disconnected sessions time to end, and returns the {@linkplain MariadbPendingStatements#unprepared rest}. */
+    /** Gives the disconnected sessions time to end, and returns the rest that are not prepared. */
     private Set<String> awaitUnpreparedSessions(Deadline deadline) throws EngineException {
         String operation = "listing the pending statements";
-        String sql = MariadbPendingStatements.sql(settings());
+        Query<Set<String>> unprepared = MariadbPendingStatements.unpreparedSessions(settings());
         Deadline waitDeadline = deadline.half().atMost(SESSION_END_WAIT);
-        Set<String> sessions = MariadbPendingStatements.unprepared(commands.run(operation, sql, deadline));
+        Set<String> sessions = commands.run(operation, unprepared, deadline);
         while (!sessions.isEmpty() && !waitDeadline.hasPassed()) {
             LockSupport.parkNanos(POST_KILL_PAUSE_NANOS);
             // Later sessions are logins that offline mode is rejecting.
-            sessions.retainAll(MariadbPendingStatements.unprepared(commands.run(operation, sql, deadline)));
+            sessions.retainAll(commands.run(operation, unprepared, deadline));
         }
         return sessions;
     }
@@ -610,9 +598,7 @@ public final class MariadbEngine extends SqlEngine {
     private void completeWaitingCommits(Deadline deadline) throws EngineException {
         String operation = "completing the unacknowledged commits";
         commands.run(operation, MariadbOfflineMode.disconnectSql(settings(), false), deadline);
-        List<QueryResult> before = commands.run(
-                operation, "SHOW GLOBAL STATUS LIKE '" + CANCELLED_COMMITS + "';" + LOG_STATE_SQL, deadline);
-        trackCancelledCommits(before.get(0), before.get(1));
+        trackCancelledCommits(commands.run(operation, MariadbQueries.UNACKED_COMMITS, deadline));
         cancelledCommits.onFenced();
         commands.run(operation, requiredAcksSql(0) + ";SET GLOBAL read_only=1;" + MariadbOfflineMode.DISABLE, deadline);
         // The counter must be read before the promotion, after which its increase would count as a cancellation.
@@ -632,17 +618,15 @@ public final class MariadbEngine extends SqlEngine {
      * @return true if the server is still offline
      */
     private boolean keepWaitingCommits(PromoteRequest request, Deadline deadline) throws EngineException {
-        QueryResult status = offlineStatus(deadline);
+        MariadbOfflineMode.Status status = offlineStatus(deadline);
         if (status == null) {
             return false;
         }
-        String serverId = commands.run("reading the server ID", "SELECT @@global.server_id", deadline)
-                .get(0)
-                .text(0, 0);
+        String serverId = commands.run("reading the server ID", MariadbQueries.SERVER_ID, deadline);
         if (request.targetPosition().isEmpty()
-                && (status.text(0, 2).equals("0") || endOfLog(deadline) != null)
+                && (!status.hasKilledCommit() || endOfLog(deadline) != null)
                 && (request.writerId().isEmpty() || request.writerId().equals(serverId))) {
-            if (status.text(0, 2).equals("1")) {
+            if (status.hasKilledCommit()) {
                 commands.run(
                         "revoking the cancellations of commits", MariadbOfflineMode.REVOKE_CANCELLATIONS, deadline);
             }
@@ -666,17 +650,12 @@ public final class MariadbEngine extends SqlEngine {
     }
 
     private void killClientSessions(ServerProcess target, Deadline deadline) {
-        List<QueryResult> sessions = fences.queryOrNull(
-                "listing client sessions",
-                target,
-                "SELECT DISTINCT USER FROM" + SqlDialect.MARIADB_CLIENT_SESSIONS,
-                deadline);
-        if (sessions == null) {
+        List<String> users =
+                fences.queryOrNull("listing client sessions", target, MariadbQueries.CLIENT_USERS, deadline);
+        if (users == null) {
             return;
         }
-        QueryResult users = sessions.get(0);
-        for (int i = 0; i < users.size(); i++) {
-            String user = users.text(i, 0);
+        for (String user : users) {
             if (!user.equals(settings().agent().user())
                     && !user.equals(settings().replication().user())
                     && !user.equals("system user")
@@ -740,15 +719,15 @@ public final class MariadbEngine extends SqlEngine {
         ServerProcess server = local.process();
         serverIds.apply(commands, server.instance(), deadline);
         recoverRelayLog(server, deadline);
-        List<QueryResult> results = stopReceiver(operation, deadline);
+        FullProbe stopped = stopReceiver(operation, deadline);
         housekeeper.scheduleChannelRestart();
-        if (results.isEmpty()) {
+        if (stopped == null) {
             return null;
         }
-        return !observer.updateReplication(results, 1).applierRunning()
-                        && resumeRelayLog(server, parseProbe(results.get(1)).applied(), deadline)
+        return !observer.updateReplication(stopped).applierRunning()
+                        && resumeRelayLog(server, onProbe(stopped.probe()).applied(), deadline)
                 ? null
-                : observer.toObservation(server, results, 1);
+                : observer.toObservation(server, stopped);
     }
 
     /**
@@ -757,13 +736,10 @@ public final class MariadbEngine extends SqlEngine {
      */
     private boolean resumeRelayLog(ServerProcess server, Position applied, Deadline deadline) throws EngineException {
         String operation = "reading the received position";
-        QueryResult status =
-                commands.run(operation, "SHOW SLAVE STATUS", deadline).get(0);
+        MariadbChannelStatus status = commands.run(operation, MariadbChannelStatus.QUERY, deadline);
         // A change of source empties the relay log and the file name, but Gtid_IO_Pos keeps its value until a thread
         // starts.
-        if (status.isEmpty()
-                || status.text(0, "Master_Log_File").isEmpty()
-                || applied.covers(parse(status.text(0, "Gtid_IO_Pos")))) {
+        if (!status.exists() || status.sourceLogFile().isEmpty() || applied.covers(status.received())) {
             return false;
         }
         // Later events go into a new relay log, as after a restart.
@@ -777,10 +753,9 @@ public final class MariadbEngine extends SqlEngine {
      * reconnects to kill its session there. That connection is therefore reset until the statement returns. If the
      * agent cannot reset connections and the source is idle, the thread is killed first.
      *
-     * @return the statement's result, followed by the results of {@link SqlObserver#fullProbeSql}; empty if the server
-     *     has no source
+     * @return the status after the stop; null if the server has no source
      */
-    private List<QueryResult> stopReceiver(String operation, Deadline deadline) throws EngineException {
+    private @Nullable FullProbe stopReceiver(String operation, Deadline deadline) throws EngineException {
         ReplicaStatus status = observer.lastReplication();
         long lastSeenMillis = observer.sourceLastSeenMillis();
         if (!local.canResetConnections()
@@ -794,13 +769,14 @@ public final class MariadbEngine extends SqlEngine {
         boolean disconnected = false;
         long pauseNanos = INITIAL_RESET_PAUSE_NANOS;
         Duration wait = local.canResetConnections() && status != null ? QUERY_WAIT : readerDeadline.remaining();
-        ResumableQuery stop = new ResumableQuery("STOP SLAVE IO_THREAD;" + observer.fullProbeSql());
+        Query<FullProbe> query = observer.fullProbe().after("STOP SLAVE IO_THREAD");
+        ResumableQuery stop = new ResumableQuery(query.sql());
         while (true) {
             try {
-                return commands.tryRun(stop, deadline.atMost(wait));
+                return query.parse(commands.tryRun(stop, deadline.atMost(wait)));
             } catch (MysqlException e) {
                 if (isNotReplicaError(e)) {
-                    return List.of();
+                    return null;
                 }
                 if (e.kind() != MysqlException.Kind.TIMEOUT || deadline.hasPassed()) {
                     throw commands.failure(operation, e);
@@ -820,19 +796,14 @@ public final class MariadbEngine extends SqlEngine {
     }
 
     private void killReceiver(String operation, Deadline deadline) throws EngineException {
-        QueryResult threads = commands.run(
-                        operation, "SELECT ID FROM information_schema.PROCESSLIST WHERE COMMAND='Slave_IO'", deadline)
-                .get(0);
+        List<String> threads = commands.run(operation, MariadbQueries.RECEIVER_THREADS, deadline);
         if (threads.size() > 1) {
             // One of them belongs to an unmanaged channel, and they cannot be distinguished.
             return;
         }
-        for (int i = 0; i < threads.size(); i++) {
+        for (String thread : threads) {
             fences.queryOrNull(
-                    "killing the receiver thread",
-                    local.process(),
-                    "KILL " + threads.text(i, 0),
-                    Deadline.after(QUERY_WAIT));
+                    "killing the receiver thread", local.process(), "KILL " + thread, Deadline.after(QUERY_WAIT));
         }
         if (!threads.isEmpty()) {
             // There is no way to observe when the killed thread is ready to be stopped without delay.
@@ -857,10 +828,11 @@ public final class MariadbEngine extends SqlEngine {
         // A rotation would queue behind the waiting commits.
         boolean keepsLog = commitsWait || (status != null && status.hasEnoughSyncReplicas(request.requiredAcks()));
         if (!keepsLog || !observer.hasApplied(request.targetPosition())) {
-            List<QueryResult> positions = commands.run(
-                    "rotating the binary log", (keepsLog ? "DO 0" : NEW_BINARY_LOG) + ";" + POSITIONS_SQL, deadline);
-            awaitApplied(
-                    positions.get(1), request.targetPosition(), new ApplierStallDetector(), false, deadline, deadline);
+            Positions positions = commands.run(
+                    "rotating the binary log",
+                    MariadbQueries.POSITIONS.after(keepsLog ? SqlQueries.NO_OP : SqlQueries.NEW_BINARY_LOG),
+                    deadline);
+            awaitApplied(positions, request.targetPosition(), new ApplierStallDetector(), false, deadline, deadline);
         }
         if (privilegedWrites.beforePromotion(local.process().instance(), deadline)) {
             housekeeper.wakeUp();
@@ -904,7 +876,7 @@ public final class MariadbEngine extends SqlEngine {
         }
         // The usual cause is an unresponsive source.
         stopReceiver(operation, deadline);
-        if (!parseProbe(commands.run(operation, probeSql(), deadline).get(0)).writable()) {
+        if (!onProbe(commands.run(operation, probeQuery(), deadline)).writable()) {
             throw new EngineException(operation + ": the server is still read-only");
         }
     }
@@ -919,11 +891,11 @@ public final class MariadbEngine extends SqlEngine {
      * @param mayDiscard see {@link FollowRequest#sourceHasAll}
      */
     private void awaitAppliedOrStall(
-            QueryResult positions, String target, boolean newSource, boolean mayDiscard, Deadline deadline)
+            Positions positions, String target, boolean newSource, boolean mayDiscard, Deadline deadline)
             throws EngineException {
         Deadline halfDeadline = deadline.half();
         try {
-            QueryResult reached = awaitApplied(
+            Positions reached = awaitApplied(
                     positions, target, newSource ? repointStallDetector : null, newSource, halfDeadline, deadline);
             if (!mayDiscard && !hasApplied(reached, target)) {
                 throw new EngineException(
@@ -932,9 +904,8 @@ public final class MariadbEngine extends SqlEngine {
             repointStallDetector = new ApplierStallDetector();
             stuckAt = "";
         } catch (EngineException e) {
-            QueryResult latest = commands.run("reading the applied position", POSITIONS_SQL, deadline)
-                    .get(0);
-            String progress = latest.text(0, 0) + " of " + target;
+            Positions latest = commands.run("reading the applied position", MariadbQueries.POSITIONS, deadline);
+            String progress = latest.replicated() + " of " + target;
             if (!progress.equals(stuckAt) || !mayDiscard) {
                 stuckAt = progress;
                 throw e;
@@ -946,13 +917,13 @@ public final class MariadbEngine extends SqlEngine {
     /**
      * Waits until the server has applied everything up to the position.
      *
-     * @param positions a recent result of {@link #POSITIONS_SQL}
+     * @param positions as recently read
      * @param untilTableRebuild true to return early if the applier is rebuilding a table, which may take hours
      * @param waitDeadline when to stop waiting. A query that has begun by then has until {@code deadline}, because a timeout would end the session
-     * @return the current result of that query
+     * @return the current positions
      */
-    private QueryResult awaitApplied(
-            QueryResult positions,
+    private Positions awaitApplied(
+            Positions positions,
             String target,
             @Nullable ApplierStallDetector stallDetector,
             boolean untilTableRebuild,
@@ -971,7 +942,7 @@ public final class MariadbEngine extends SqlEngine {
             }
             long remainingMillis = waitDeadline.remaining().toMillis();
             if (remainingMillis <= 0) {
-                throw new EngineException(operation + ": timed out; applied so far: " + positions.text(0, 0));
+                throw new EngineException(operation + ": timed out; applied so far: " + positions.replicated());
             }
             if (polled) {
                 ReplicaStatus status = observer.queryReplication(operation, deadline);
@@ -983,38 +954,36 @@ public final class MariadbEngine extends SqlEngine {
                     // Otherwise the applier's commits wait forever for acks from a replica that already has them.
                     commands.run(operation, "SET GLOBAL rpl_semi_sync_master_enabled=0", deadline);
                 }
-                MariadbGtidSet applied = union(parse(positions.text(0, 0)), parse(positions.text(0, 1)));
+                MariadbGtidSet applied = positions.union();
                 if (!delayRemoved && MariadbDelay.remove(commands, receiverControl, applied, parse(target), deadline)) {
                     delayRemoved = true;
                 } else if (status.source() != null && !status.applierRunning()) {
                     throw new EngineException(operation
                             + ": the applier thread is stopped, so the relay log is lost; applied so far: "
-                            + positions.text(0, 0));
+                            + positions.replicated());
                 }
                 if (untilTableRebuild && !delayRemoved && tableRebuilds.isRebuilding(deadline)) {
                     return positions;
                 }
-                if (stallDetector != null && stallDetector.isStalled(positions.text(0, 0), System.nanoTime())) {
+                if (stallDetector != null && stallDetector.isStalled(positions.replicated(), System.nanoTime())) {
                     evictor.disconnectReaders(deadline);
                 }
             }
             polled = true;
+            Duration step = Duration.ofMillis(Math.min(WAIT_STEP.toMillis(), remainingMillis));
             positions = commands.run(
-                            operation,
-                            "SELECT MASTER_GTID_WAIT("
-                                    + SqlLiterals.quote(parse(target).newest().toString()) + ", "
-                                    + formatSeconds(Duration.ofMillis(Math.min(WAIT_STEP.toMillis(), remainingMillis)))
-                                    + ");" + POSITIONS_SQL,
-                            deadline.notBefore(waitDeadline.plus(WAIT_STEP)))
-                    .get(1);
+                    operation,
+                    MariadbQueries.POSITIONS.after(
+                            MariadbQueries.gtidWaitSql(parse(target).newest(), step)),
+                    deadline.notBefore(waitDeadline.plus(WAIT_STEP)));
         }
     }
 
     /** The server's own earlier writes are only in the binary log state, which MASTER_GTID_WAIT ignores. */
-    private boolean hasApplied(QueryResult positions, String target) throws EngineException {
+    private boolean hasApplied(Positions positions, String target) throws EngineException {
         return preparer()
                 .unloggedGtids()
-                .position(positions.text(0, 0), positions.text(0, 1))
+                .position(positions.replicated(), positions.logged())
                 .covers(parse(target));
     }
 
@@ -1055,34 +1024,31 @@ public final class MariadbEngine extends SqlEngine {
         String operation = "releasing the commits up to " + replicated;
         // In this order, so that the position includes the waiting group, and everything that an ack would cover.
         AgentReplica.LogPosition end = endOfLog(deadline);
-        List<QueryResult> results = commands.run(
-                operation,
-                "SELECT QUERY_ID, COMMAND FROM information_schema.PROCESSLIST WHERE STATE LIKE 'Waiting for semi-sync ACK%';"
-                        + LOG_STATE_SQL + ";SHOW ALL SLAVES STATUS",
-                deadline);
-        if (results.get(0).isEmpty()
-                || !parse(replicated).covers(parse(results.get(1).text(0, 0)))) {
+        record Stall(Optional<MariadbQueries.Waiter> waiter, Set<String> runningAppliers) {}
+        Stall stall = commands.run(
+                operation, MariadbQueries.WAITER.and(MariadbQueries.RUNNING_APPLIERS, Stall::new), deadline);
+        MariadbQueries.Waiter waiter = stall.waiter().orElse(null);
+        if (waiter == null || !parse(replicated).covers(parse(waiter.logged()))) {
             return;
         }
         try {
             // A parallel applier does not stop when its worker is killed, so it could not be restarted either.
-            String command = results.get(0).text(0, 1);
-            if (command.equals("Killed")
-                    || (command.equals("Slave_worker")
+            if (waiter.isKilled()
+                    || (waiter.isParallelWorker()
                             && end != null
                             && stallResolver.agentReplica().mayConnect(deadline))) {
                 stallResolver.agentReplica().acknowledge(end, commands.connection(), local.process(), deadline);
                 return;
             }
-            commands.tryRun("KILL QUERY ID " + results.get(0).text(0, 0), deadline);
+            commands.tryRun("KILL QUERY ID " + waiter.queryId(), deadline);
         } catch (MysqlException e) {
             if (e.code() != MysqlException.NO_SUCH_QUERY) {
                 throw commands.failure(operation, e);
             }
             return;
         }
-        if (results.get(0).text(0, 1).startsWith("Slave_")) {
-            restartKilledApplier(runningAppliers(results.get(2)), deadline);
+        if (waiter.isApplier()) {
+            restartKilledApplier(stall.runningAppliers(), deadline);
         }
     }
 
@@ -1091,8 +1057,7 @@ public final class MariadbEngine extends SqlEngine {
         String operation = "restarting the applier whose commit was released";
         while (!deadline.hasPassed()) {
             Set<String> stopped = new TreeSet<>(wereRunning);
-            stopped.removeAll(runningAppliers(
-                    commands.run(operation, "SHOW ALL SLAVES STATUS", deadline).get(0)));
+            stopped.removeAll(commands.run(operation, MariadbQueries.RUNNING_APPLIERS, deadline));
             for (String channel : stopped) {
                 if (externalChannel.restartLater(channel)) {
                     housekeeper.wakeUp();
@@ -1106,13 +1071,6 @@ public final class MariadbEngine extends SqlEngine {
             LockSupport.parkNanos(QUERY_WAIT.toNanos());
         }
         throw new EngineException(operation + ": it has not stopped yet; start it if it does");
-    }
-
-    private static Set<String> runningAppliers(QueryResult channels) {
-        return IntStream.range(0, channels.size())
-                .filter(row -> channels.text(row, "Slave_SQL_Running").equals("Yes"))
-                .mapToObj(row -> channels.text(row, "Connection_name"))
-                .collect(Collectors.toSet());
     }
 
     @Override
@@ -1157,23 +1115,24 @@ public final class MariadbEngine extends SqlEngine {
             // Otherwise an earlier request has started replication in this process.
             recoverRelayLog(server, deadline);
         }
-        String readOnlySql = "SET GLOBAL read_only=1;" + POSITIONS_SQL + ";" + observer.fullProbeSql();
-        List<QueryResult> results = commands.run(operation + ": disabling writes", readOnlySql, deadline);
-        ReplicaStatus status = observer.updateReplication(results, 2);
+        Query<Snapshot> readOnly = snapshotQuery().after("SET GLOBAL read_only=1");
+        Snapshot snapshot = commands.run(operation + ": disabling writes", readOnly, deadline);
+        ReplicaStatus status = observer.updateReplication(snapshot.server());
         boolean stopped = !status.isReceiverStarted() && !status.applierRunning();
         // A delayed replica's account changes only now, when a start would discard its relay log anyway.
         boolean replacesAccount = stopped
-                && !results.get(3).isEmpty()
-                && results.get(3).number(0, "SQL_Delay", 0) > 0
-                && settings().replicationAccount().isOutdated(results.get(3).text(0, "Master_User"));
+                && snapshot.channel().isDelayed()
+                && settings().replicationAccount().isOutdated(snapshot.channel().user());
         ReplicationThreads kept = replacesAccount || newServerId
                 ? ReplicationThreads.NONE
                 : request.keepStopped().intersect(status.stoppedThreads());
         if (kept.hasReceiver() && request.source().equals(status.source())) {
-            commands.run(operation, semiSyncSql(request, status) + "DO 0", deadline);
+            commands.run(operation, semiSyncSql(request, status) + SqlQueries.NO_OP, deadline);
             return;
         }
-        boolean skipped = stopped && skipWritesOfFormerIds(results.get(1), parseProbe(results.get(2)), deadline);
+        boolean skipped = stopped
+                && skipWritesOfFormerIds(
+                        snapshot.positions(), onProbe(snapshot.server().probe()), deadline);
         // After an operator's STOP SLAVE, a plain start would discard the relay log, and the source may fail before it
         // has resent that.
         boolean resumed = stopped
@@ -1181,14 +1140,13 @@ public final class MariadbEngine extends SqlEngine {
                 && request.source().equals(status.source())
                 && status.applierErrno() == 0
                 && !MariadbDelay.isDelayed(commands, deadline)
-                && resumeRelayLog(server, parseProbe(results.get(2)).applied(), deadline);
+                && resumeRelayLog(server, onProbe(snapshot.server().probe()).applied(), deadline);
         if (resumed) {
             // A long backlog is fetched again: the replica sends no acks meanwhile, and its position shows that loss.
             commands.run(
                     operation,
-                    "SELECT MASTER_GTID_WAIT("
-                            + SqlLiterals.quote(relayRecovery.received().toString()) + ", "
-                            + formatSeconds(deadline.half().remaining()) + ")",
+                    MariadbQueries.gtidWaitSql(
+                            relayRecovery.received(), deadline.half().remaining()),
                     deadline);
             stopApplier(operation, deadline);
         }
@@ -1200,29 +1158,25 @@ public final class MariadbEngine extends SqlEngine {
             kept = ReplicationThreads.APPLIER;
         }
         if (skipped || resumed) {
-            results = commands.run(operation, readOnlySql, deadline);
-            status = observer.updateReplication(results, 2);
+            snapshot = commands.run(operation, readOnly, deadline);
+            status = observer.updateReplication(snapshot.server());
         }
         String semiSyncSql = semiSyncSql(request, status);
         try {
-            QueryResult channel = results.get(3);
-            if (replacesAccount
-                    || (!channel.isEmpty() && channel.text(0, "Using_Gtid").equals("No"))) {
+            MariadbChannelStatus channel = snapshot.channel();
+            if (replacesAccount || (channel.exists() && channel.usesFilePositions())) {
                 if (request.source().equals(status.source()) && status.applierRunning()) {
                     awaitAppliedByFilePosition(operation, deadline);
                 }
-                repoint(request, status, kept, results.get(1), semiSyncSql, operation, deadline);
+                repoint(request, status, kept, snapshot.positions(), semiSyncSql, operation, deadline);
             } else {
                 // A manually configured channel usually reconnects only once a minute.
-                boolean hasOptions = channel.isEmpty()
-                        || (channel.number(0, "Connect_Retry", 1) == 1
-                                && !settings().replicationAccount().isOutdated(channel.text(0, "Master_User"))
-                                && local.channelTls()
-                                        .isAppliedTo(
-                                                channel.text(0, "Master_SSL_Verify_Server_Cert")
-                                                        .equals("Yes"),
-                                                channel.text(0, "Master_SSL_CA_File")));
-                configureSource(request, status, kept, hasOptions, results.get(1), semiSyncSql, operation, deadline);
+                boolean hasOptions = !channel.exists()
+                        || (channel.connectRetrySeconds() == 1
+                                && !settings().replicationAccount().isOutdated(channel.user())
+                                && local.channelTls().isAppliedTo(channel.verifiesCertificate(), channel.caFile()));
+                configureSource(
+                        request, status, kept, hasOptions, snapshot.positions(), semiSyncSql, operation, deadline);
             }
         } catch (EngineException e) {
             if (!(e.getCause() instanceof MysqlException cause) || cause.code() != MASTER_INFO_ERROR) {
@@ -1232,13 +1186,12 @@ public final class MariadbEngine extends SqlEngine {
             // SLAVE ALL. The logs are unreadable anyway, so it resumes from its applied position.
             LOG.warn("{}: {}; recreating the replication settings", operation, cause.getMessage());
             commands.run(operation, "RESET SLAVE ALL", deadline);
-            List<QueryResult> refreshed =
-                    commands.run(operation, POSITIONS_SQL + ";" + observer.fullProbeSql(), deadline);
+            Snapshot refreshed = commands.run(operation, snapshotQuery(), deadline);
             repoint(
                     request,
-                    observer.updateReplication(refreshed, 1),
+                    observer.updateReplication(refreshed.server()),
                     kept,
-                    refreshed.get(0),
+                    refreshed.positions(),
                     semiSyncSql,
                     operation,
                     deadline);
@@ -1255,6 +1208,17 @@ public final class MariadbEngine extends SqlEngine {
             allowApplierWrites(server, deadline);
             commands.run(operation, "START SLAVE SQL_THREAD", deadline);
         }
+    }
+
+    /** The server's positions and status, from one request. */
+    private record Snapshot(Positions positions, FullProbe server) {
+        MariadbChannelStatus channel() {
+            return new MariadbChannelStatus(server.replication().channel());
+        }
+    }
+
+    private Query<Snapshot> snapshotQuery() {
+        return MariadbQueries.POSITIONS.and(observer.fullProbe(), Snapshot::new);
     }
 
     private void allowApplierWrites(ServerProcess server, Deadline deadline) throws EngineException {
@@ -1277,7 +1241,7 @@ public final class MariadbEngine extends SqlEngine {
             case NONE -> "START SLAVE";
             case RECEIVER -> "START SLAVE SQL_THREAD";
             case APPLIER -> "START SLAVE IO_THREAD";
-            case BOTH -> "DO 0";
+            case BOTH -> SqlQueries.NO_OP;
         };
     }
 
@@ -1285,10 +1249,10 @@ public final class MariadbEngine extends SqlEngine {
      * Stops both replication threads, so that the next start discards the relay log. The applier first finishes its statement, so readers
      * that block it are disconnected, and a table rebuild is killed.
      *
-     * @return the final result of {@link #POSITIONS_SQL}
+     * @return the final positions
      */
-    private QueryResult stopApplier(String operation, Deadline deadline) throws EngineException {
-        ResumableQuery stop = new ResumableQuery("STOP SLAVE;" + POSITIONS_SQL + ";" + probeSql());
+    private Positions stopApplier(String operation, Deadline deadline) throws EngineException {
+        ResumableQuery stop = new ResumableQuery(STOP.sql());
         ApplierStallDetector stallDetector = new ApplierStallDetector();
         boolean killed = false;
         applierStopPending = true;
@@ -1297,14 +1261,14 @@ public final class MariadbEngine extends SqlEngine {
                 evictor.disconnectReaders(deadline);
             }
             try {
-                List<QueryResult> results = commands.tryRun(stop, deadline.atMost(WAIT_STEP));
+                Stopped stopped = STOP.parse(commands.tryRun(stop, deadline.atMost(WAIT_STEP)));
                 applierStopPending = false;
                 if (killed) {
                     // A statement that completes despite the kill is in the binary log, but may be missing from
                     // gtid_slave_pos.
-                    skipWritesOfFormerIds(results.get(1), parseProbe(results.get(2)), deadline);
+                    skipWritesOfFormerIds(stopped.positions(), onProbe(stopped.probe()), deadline);
                 }
-                return results.get(1);
+                return stopped.positions();
             } catch (MysqlException e) {
                 if (e.kind() != MysqlException.Kind.TIMEOUT || deadline.hasPassed()) {
                     throw commands.failure(operation, e);
@@ -1318,13 +1282,13 @@ public final class MariadbEngine extends SqlEngine {
      * Makes a stopped server continue after what it wrote with an earlier {@code server_id}. {@code MASTER_DEMOTE_TO_SLAVE} skips only what
      * has the current one.
      *
-     * @param positions a recent result of {@link #POSITIONS_SQL}
+     * @param positions as recently read
      * @return true if there were such writes
      */
-    private boolean skipWritesOfFormerIds(QueryResult positions, ProbeResult probe, Deadline deadline)
+    private boolean skipWritesOfFormerIds(Positions positions, ProbeResult probe, Deadline deadline)
             throws EngineException {
-        MariadbGtidSet replicated = parse(positions.text(0, 0));
-        MariadbGtidSet start = replicated.union(parse(positions.text(0, 1))).newest();
+        MariadbGtidSet replicated = parse(positions.replicated());
+        MariadbGtidSet start = positions.union().newest();
         MariadbGtidSet written = start.minus(replicated);
         if (written.equals(written.guaranteedPart(List.of(probe.serverId()), parse("")))) {
             return false;
@@ -1342,13 +1306,8 @@ public final class MariadbEngine extends SqlEngine {
      */
     private void recoverRelayLog(ServerProcess server, Deadline deadline) throws EngineException {
         if (!relayRecovery.isRecovered(server.instance())) {
-            QueryResult positions = commands.run("reading the applied position", POSITIONS_SQL, deadline)
-                    .get(0);
-            relayRecovery.recover(
-                    commands,
-                    server.instance(),
-                    union(parse(positions.text(0, 0)), parse(positions.text(0, 1))),
-                    deadline);
+            Positions positions = commands.run("reading the applied position", MariadbQueries.POSITIONS, deadline);
+            relayRecovery.recover(commands, server.instance(), positions.union(), deadline);
         }
     }
 
@@ -1358,21 +1317,14 @@ public final class MariadbEngine extends SqlEngine {
      * which can fail. Transactions that are not applied in time are fetched again.
      */
     private void awaitAppliedByFilePosition(String operation, Deadline deadline) throws EngineException {
-        if (stopReceiver(operation, deadline).isEmpty()) {
+        if (stopReceiver(operation, deadline) == null) {
             return;
         }
-        QueryResult status =
-                commands.run(operation, "SHOW SLAVE STATUS", deadline).get(0);
+        MariadbChannelStatus status = commands.run(operation, MariadbChannelStatus.QUERY, deadline);
         commands.run(
                 operation,
-                "SELECT MASTER_POS_WAIT(" + SqlLiterals.quote(status.text(0, "Master_Log_File")) + ", "
-                        + status.number(0, "Read_Master_Log_Pos", 0) + ", "
-                        + formatSeconds(deadline.half().remaining()) + ")",
+                MariadbQueries.filePositionWaitSql(status, deadline.half().remaining()),
                 deadline);
-    }
-
-    private static String formatSeconds(Duration time) {
-        return time.toMillis() + "e-3";
     }
 
     private void configureSource(
@@ -1380,7 +1332,7 @@ public final class MariadbEngine extends SqlEngine {
             ReplicaStatus status,
             ReplicationThreads kept,
             boolean hasOptions,
-            QueryResult positions,
+            Positions positions,
             String semiSyncSql,
             String operation,
             Deadline deadline)
@@ -1401,7 +1353,7 @@ public final class MariadbEngine extends SqlEngine {
                 commands.run(operation, semiSyncSql + "START SLAVE", deadline);
             }
         } else if (sameSource && kept.hasApplier() && status.isReceiverStarted()) {
-            commands.run(operation, semiSyncSql + "DO 0", deadline);
+            commands.run(operation, semiSyncSql + SqlQueries.NO_OP, deadline);
             if ((request.reconnect() || !semiSyncSql.isEmpty())
                     && !resetReceiver(request, operation, deadline)
                     && !semiSyncSql.isEmpty()) {
@@ -1455,9 +1407,9 @@ public final class MariadbEngine extends SqlEngine {
             throw new EngineException(operation + ": " + status.received().minus(probe.applied())
                     + unappliedMessage(status, "STOP SLAVE; RESET SLAVE, and a restart of this agent"));
         }
-        QueryResult positions = commands.run(operation, POSITIONS_SQL, deadline).get(0);
+        Positions positions = commands.run(operation, MariadbQueries.POSITIONS, deadline);
         MariadbErrantTransactions errant =
-                new MariadbErrantTransactions(primary, parse(positions.text(0, 1)), parse(positions.text(0, 0)));
+                new MariadbErrantTransactions(primary, parse(positions.logged()), parse(positions.replicated()));
         if (errant.isEmpty()) {
             return null;
         }
@@ -1478,13 +1430,13 @@ public final class MariadbEngine extends SqlEngine {
      *
      * @param initialStatus a recent replication status
      * @param kept the threads that stay stopped
-     * @param positions the result of {@link #POSITIONS_SQL} at the same time
+     * @param positions as read at the same time
      */
     private void repoint(
             FollowRequest request,
             ReplicaStatus initialStatus,
             ReplicationThreads kept,
-            QueryResult positions,
+            Positions positions,
             String semiSyncSql,
             String operation,
             Deadline deadline)
@@ -1493,8 +1445,8 @@ public final class MariadbEngine extends SqlEngine {
         ReplicaStatus status = initialStatus;
         boolean newChannel = status.source() == null;
         if (status.receiver() != ReplicaStatus.ReceiverState.STOPPED) {
-            List<QueryResult> results = stopReceiver(operation, deadline);
-            status = results.isEmpty() ? status : observer.updateReplication(results, 1);
+            FullProbe stopped = stopReceiver(operation, deadline);
+            status = stopped == null ? status : observer.updateReplication(stopped);
         }
         if (status.applierRunning() && !MariadbDelay.isDelayed(commands, deadline)) {
             // Stopping the applier too would discard the unapplied relay log.
@@ -1508,8 +1460,7 @@ public final class MariadbEngine extends SqlEngine {
         if (!newChannel) {
             positions = stopApplier(operation, deadline);
         }
-        relayRecovery.onDropped(union(parse(positions.text(0, 0)), parse(positions.text(0, 1))));
-        boolean hasLocalWrites = !parse(positions.text(0, 0)).covers(parse(positions.text(0, 1)));
+        relayRecovery.onDropped(positions.union());
         evictor.runEvictingReaders(
                 operation,
                 semiSyncSql + "CHANGE MASTER TO MASTER_HOST="
@@ -1522,7 +1473,7 @@ public final class MariadbEngine extends SqlEngine {
                         + local.channelTls().sourceOptions("MASTER")
                         + (newChannel ? settings().replicationTls().newChannelOptions("MASTER") : "")
                         + ", MASTER_CONNECT_RETRY=1, MASTER_HEARTBEAT_PERIOD=0.2, MASTER_USE_GTID=slave_pos"
-                        + (hasLocalWrites ? ", MASTER_DEMOTE_TO_SLAVE=1" : "") + ";" + startSql(kept),
+                        + (positions.hasLocalWrites() ? ", MASTER_DEMOTE_TO_SLAVE=1" : "") + ";" + startSql(kept),
                 deadline);
     }
 }

@@ -1,11 +1,11 @@
 package org.haarbiter.agent.engine.mysql.mariadb;
 
-import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
+import org.haarbiter.agent.engine.mysql.client.Query;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
 
@@ -22,32 +22,34 @@ final class MariadbPendingStatements {
 
     private MariadbPendingStatements() {}
 
-    /** Queries the sessions that may be changing data, and InnoDB's transactions. SHOW and the arbiter's own queries also block on the log. */
-    static String sql(MysqlSettings settings) {
-        return "SELECT ID, COALESCE(INFO LIKE 'XA %', 0) FROM information_schema.PROCESSLIST WHERE USER NOT IN ("
-                + SqlLiterals.quote(settings.agent().user()) + ","
-                + SqlLiterals.quote(settings.replication().user())
-                + ",'event_scheduler','unauthenticated user') AND COALESCE(INFO NOT LIKE 'SHOW %', STATE='Commit' OR"
-                + " (USER<>'system user' AND COMMAND NOT IN ('Sleep','Daemon','Binlog Dump')));SHOW ENGINE INNODB STATUS";
+    /** Queries the IDs of the sessions that are doing anything but commit a prepared InnoDB transaction. */
+    static Query<Set<String>> unpreparedSessions(MysqlSettings settings) {
+        // The sessions that may be changing data. SHOW and the arbiter's own queries also block on the log.
+        String sessionsSql =
+                "SELECT ID, COALESCE(INFO LIKE 'XA %', 0) FROM information_schema.PROCESSLIST WHERE USER NOT IN ("
+                        + SqlLiterals.quote(settings.agent().user()) + ","
+                        + SqlLiterals.quote(settings.replication().user())
+                        + ",'event_scheduler','unauthenticated user') AND COALESCE(INFO NOT LIKE 'SHOW %', STATE='Commit' OR"
+                        + " (USER<>'system user' AND COMMAND NOT IN ('Sleep','Daemon','Binlog Dump')))";
+        return Query.of(sessionsSql, sessions -> sessions)
+                .and(
+                        Query.of("SHOW ENGINE INNODB STATUS", engine -> engine.text(0, "Status")),
+                        MariadbPendingStatements::unprepared);
     }
 
-    /**
-     * The IDs of the sessions that are doing anything but commit a prepared InnoDB transaction.
-     *
-     * @param results the results of {@link #sql}
-     */
-    static Set<String> unprepared(List<QueryResult> results) {
+    private static Set<String> unprepared(QueryResult sessions, String innodbStatus) {
         Set<String> prepared = new TreeSet<>();
-        Matcher transactions = PREPARED.matcher(results.get(1).text(0, "Status"));
+        Matcher transactions = PREPARED.matcher(innodbStatus);
         while (transactions.find()) {
             prepared.add(transactions.group(1));
         }
         Set<String> others = new TreeSet<>();
-        QueryResult sessions = results.get(0);
         for (int i = 0; i < sessions.size(); i++) {
+            String id = sessions.text(i, "ID");
+            boolean isXa = sessions.text(i, 1).equals("1");
             // Recovery keeps a prepared XA transaction.
-            if (!prepared.contains(sessions.text(i, 0)) || sessions.text(i, 1).equals("1")) {
-                others.add(sessions.text(i, 0));
+            if (!prepared.contains(id) || isXa) {
+                others.add(id);
             }
         }
         return others;

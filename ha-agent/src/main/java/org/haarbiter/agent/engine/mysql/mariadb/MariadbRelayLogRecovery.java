@@ -9,6 +9,7 @@ import org.haarbiter.agent.engine.mysql.client.CommandRunner;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
+import org.haarbiter.agent.engine.mysql.replication.ReplicaStatus;
 import org.haarbiter.common.model.position.MariadbGtidSet;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.common.time.Deadline;
@@ -126,16 +127,14 @@ final class MariadbRelayLogRecovery {
      */
     void recover(CommandRunner commands, String serverInstance, MariadbGtidSet applied, Deadline deadline)
             throws EngineException {
-        QueryResult status =
-                commands.run(OPERATION, "SHOW SLAVE STATUS", deadline).get(0);
-        boolean applierRunning =
-                !status.isEmpty() && status.text(0, "Slave_SQL_Running").equals("Yes");
-        if (!status.isEmpty()
-                && status.text(0, "Slave_IO_Running").equals("No")
+        MariadbChannelStatus status = commands.run(OPERATION, MariadbChannelStatus.QUERY, deadline);
+        boolean applierRunning = status.exists() && status.applierRunning();
+        if (status.exists()
+                && status.receiver() == ReplicaStatus.ReceiverState.STOPPED
                 // An applier that uses file positions was started by the previous agent process, or by a command that
                 // timed out.
-                && (!applierRunning || status.text(0, "Using_Gtid").equals("No"))
-                && !status.text(0, "Master_Host").isEmpty()) {
+                && (!applierRunning || status.usesFilePositions())
+                && !status.sourceHost().isEmpty()) {
             try {
                 ScanResult scan = read(commands, status, applied, deadline);
                 if (scan.untouched && scan.contiguous) {
@@ -165,23 +164,17 @@ final class MariadbRelayLogRecovery {
      *
      * @param status the replication status
      */
-    void resume(CommandRunner commands, String serverInstance, QueryResult status, Deadline deadline)
+    void resume(CommandRunner commands, String serverInstance, MariadbChannelStatus status, Deadline deadline)
             throws EngineException {
-        MariadbGtidSet gtidSet = parse(status.text(0, "Gtid_IO_Pos"));
-        startApplier(
-                commands,
-                status,
-                gtidSet,
-                status.text(0, "Relay_Log_File"),
-                status.number(0, "Relay_Log_Pos", FIRST_EVENT_OFFSET),
-                deadline);
+        MariadbGtidSet gtidSet = status.received();
+        startApplier(commands, status, gtidSet, status.relayLogFile(), status.relayLogOffset(), deadline);
         received = gtidSet;
         instance = serverInstance;
     }
 
     private static void startApplier(
             CommandRunner commands,
-            QueryResult status,
+            MariadbChannelStatus status,
             MariadbGtidSet gtids,
             String file,
             long position,
@@ -190,7 +183,7 @@ final class MariadbRelayLogRecovery {
         LOG.info("{}: {}", OPERATION, gtids);
         // A channel with GTIDs does not store the name of its source's log. Without one, the parallel applier
         // crashes the server in compare_log_name (seen on 10.11.19). No receiver starts before GTIDs are on again.
-        String sourceLog = status.text(0, "Master_Log_File").isEmpty() ? ", MASTER_LOG_FILE='unknown.000000'" : "";
+        String sourceLog = status.sourceLogFile().isEmpty() ? ", MASTER_LOG_FILE='unknown.000000'" : "";
         commands.run(
                 OPERATION,
                 "CHANGE MASTER TO MASTER_USE_GTID=no, RELAY_LOG_FILE=" + SqlLiterals.quote(file) + ", RELAY_LOG_POS="
@@ -199,14 +192,12 @@ final class MariadbRelayLogRecovery {
     }
 
     private static ScanResult read(
-            CommandRunner commands, QueryResult status, MariadbGtidSet applied, Deadline deadline)
+            CommandRunner commands, MariadbChannelStatus status, MariadbGtidSet applied, Deadline deadline)
             throws EngineException, MysqlException {
         ScanResult scan = new ScanResult();
-        String log = status.text(0, "Relay_Log_File");
+        String log = status.relayLogFile();
         Matcher name = LOG_NAME.matcher(log);
-        long from = status.number(0, "Relay_Log_Space", 0) <= MAX_FULL_SCAN_BYTES
-                ? FIRST_EVENT_OFFSET
-                : status.number(0, "Relay_Log_Pos", FIRST_EVENT_OFFSET);
+        long from = status.relayLogBytes() <= MAX_FULL_SCAN_BYTES ? FIRST_EVENT_OFFSET : status.relayLogOffset();
         while (name.matches()) {
             try {
                 scan.untouched = read(commands, log, from, applied, scan, deadline) && scan.logCount > 0;

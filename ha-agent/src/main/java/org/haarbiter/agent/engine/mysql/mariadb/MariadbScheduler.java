@@ -1,13 +1,12 @@
 package org.haarbiter.agent.engine.mysql.mariadb;
 
-import java.util.List;
 import org.haarbiter.agent.engine.mysql.checks.EventScheduler;
 import org.haarbiter.agent.engine.mysql.checks.ProblemCollector;
 import org.haarbiter.agent.engine.mysql.checks.RunningEvents;
 import org.haarbiter.agent.engine.mysql.client.MariadbOfflineMode;
 import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
-import org.haarbiter.agent.engine.mysql.client.QueryResult;
+import org.haarbiter.agent.engine.mysql.client.Query;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.time.Deadline;
@@ -22,6 +21,16 @@ final class MariadbScheduler {
 
     /** Turns the scheduler on only if the server is still writable, so that a concurrent fence wins. */
     private static final String FOLLOW_READ_ONLY = "SET GLOBAL event_scheduler=IF(" + IS_FENCED + ", 0, 1)";
+
+    private static final Query<State> STATE = Query.select(IS_FENCED, "@@global.event_scheduler")
+            .and(
+                    Query.of(EventScheduler.COUNT_ACTIVE_SQL, count -> count.number(0, "COUNT(*)", 0)),
+                    (row, events) -> new State(
+                            row.isOff(IS_FENCED),
+                            row.text("@@global.event_scheduler").equals("ON"),
+                            events));
+
+    private record State(boolean primary, boolean running, long activeEvents) {}
 
     private final RunningEvents runningEvents;
 
@@ -86,11 +95,10 @@ final class MariadbScheduler {
     void reconcile(MysqlConnection session, boolean adopted, Deadline deadline, ProblemCollector found)
             throws MysqlException {
         long ended = endedSuspensions();
-        List<QueryResult> results = session.run(
-                "SELECT " + IS_FENCED + ", @@global.event_scheduler;" + EventScheduler.COUNT_ACTIVE_SQL, deadline);
-        boolean primary = results.get(0).text(0, 0).equals("0");
-        boolean running = results.get(0).text(0, 1).equals("ON");
-        long events = results.get(1).number(0, "COUNT(*)", 0);
+        State state = session.run(STATE, deadline);
+        boolean primary = state.primary();
+        boolean running = state.running();
+        long events = state.activeEvents();
         if (primary && running) {
             onState(true, ended);
         } else if (running && adopted) {
@@ -102,9 +110,9 @@ final class MariadbScheduler {
             if (!EventScheduler.disableDormant(session, runningEvents, deadline, found)) {
                 return;
             }
-            QueryResult state = session.run(FOLLOW_READ_ONLY + ";SELECT @@global.event_scheduler", deadline)
-                    .get(1);
-            onState(state.text(0, 0).equals("ON"), ended);
+            String value =
+                    session.run(Query.value("SELECT @@global.event_scheduler").after(FOLLOW_READ_ONLY), deadline);
+            onState(value.equals("ON"), ended);
         } else if (events > 0 && !runningEvents.hasSource()) {
             String message = "event_scheduler is OFF, so " + events + " event(s) do not run on the primary.";
             found.addProblem(

@@ -2,6 +2,7 @@ package org.haarbiter.agent.engine.mysql.mariadb;
 
 import java.io.IOException;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.agent.engine.EngineException;
@@ -10,7 +11,7 @@ import org.haarbiter.agent.engine.mysql.checks.PrivilegedSessions;
 import org.haarbiter.agent.engine.mysql.client.CommandRunner;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
-import org.haarbiter.agent.engine.mysql.client.QueryResult;
+import org.haarbiter.agent.engine.mysql.client.Query;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
 import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
 import org.haarbiter.common.model.text.ErrorText;
@@ -75,9 +76,8 @@ public final class PrivilegedWriteGuard {
         return !privilegedSessions(" AND TIME<" + ACTIVE_SECONDS, deadline).isEmpty();
     }
 
-    private QueryResult privilegedSessions(String condition, Deadline deadline) throws EngineException {
-        return commands.run(OPERATION, "SELECT ID FROM" + privileged.from() + condition, deadline)
-                .get(0);
+    private List<String> privilegedSessions(String condition, Deadline deadline) throws EngineException {
+        return commands.run(OPERATION, Query.column("SELECT ID FROM" + privileged.from() + condition), deadline);
     }
 
     /** Ends the privileged sessions of a drained server, and makes their successors read-only. The server's position is final only after this. */
@@ -95,16 +95,15 @@ public final class PrivilegedWriteGuard {
             return;
         }
         block = new Block(instance, Block.OPEN);
-        QueryResult sessions = privilegedSessions("", deadline);
+        List<String> sessions = privilegedSessions("", deadline);
         LOG.warn("{}: {} of them could write after the switchover", OPERATION, sessions.size());
         kill(OPERATION, sessions, deadline);
         reconnectEnd = Deadline.after(Duration.ofSeconds(ACTIVE_SECONDS));
         // A killed session may still be committing.
-        for (int i = 0; i < sessions.size(); i++) {
-            while (!privilegedSessions(" AND ID=" + sessions.text(i, 0), deadline)
-                    .isEmpty()) {
+        for (String session : sessions) {
+            while (!privilegedSessions(" AND ID=" + session, deadline).isEmpty()) {
                 if (deadline.hasPassed()) {
-                    throw new EngineException(OPERATION + ": session " + sessions.text(i, 0) + " has not ended");
+                    throw new EngineException(OPERATION + ": session " + session + " has not ended");
                 }
                 LockSupport.parkNanos(POLL_NANOS);
             }
@@ -143,7 +142,7 @@ public final class PrivilegedWriteGuard {
                     + " AND USER NOT IN ('system user',"
                     + SqlLiterals.quote(settings.agent().user()) + ","
                     + SqlLiterals.quote(settings.replication().user()) + ")";
-            kill(UNDO_OPERATION, commands.run(UNDO_OPERATION, sql, deadline).get(0), deadline);
+            kill(UNDO_OPERATION, commands.run(UNDO_OPERATION, Query.column(sql), deadline), deadline);
         }
         if (last != null) {
             forget();
@@ -160,9 +159,7 @@ public final class PrivilegedWriteGuard {
         commands.run(UNDO_OPERATION, "SET GLOBAL TRANSACTION READ WRITE", deadline);
         // This session may be read-only too.
         commands.connection().close();
-        long endId = Long.parseLong(commands.run(UNDO_OPERATION, "SELECT CONNECTION_ID()", deadline)
-                .get(0)
-                .text(0, 0));
+        long endId = commands.run(UNDO_OPERATION, MariadbQueries.CONNECTION_ID, deadline);
         block = new Block(instance, endId);
         try {
             file.write(Map.of("instance", instance, "end-id", endId));
@@ -187,10 +184,10 @@ public final class PrivilegedWriteGuard {
         }
     }
 
-    private void kill(String operation, QueryResult sessions, Deadline deadline) throws EngineException {
-        for (int i = 0; i < sessions.size(); i++) {
+    private void kill(String operation, List<String> sessions, Deadline deadline) throws EngineException {
+        for (String session : sessions) {
             try {
-                commands.tryRun("KILL " + sessions.text(i, 0), deadline);
+                commands.tryRun("KILL " + session, deadline);
             } catch (MysqlException e) {
                 if (e.code() != MysqlException.NO_SUCH_SESSION) {
                     throw commands.failure(operation, e);

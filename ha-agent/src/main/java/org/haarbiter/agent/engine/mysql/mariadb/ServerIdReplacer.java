@@ -2,12 +2,14 @@ package org.haarbiter.agent.engine.mysql.mariadb;
 
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.disk.StateFile;
 import org.haarbiter.agent.engine.mysql.client.CommandRunner;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
-import org.haarbiter.agent.engine.mysql.client.QueryResult;
+import org.haarbiter.agent.engine.mysql.client.Query;
+import org.haarbiter.agent.engine.mysql.client.SelectedRow;
 import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
 import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.time.Deadline;
@@ -201,10 +203,10 @@ public final class ServerIdReplacer {
 
     private boolean apply(CommandRunner commands, String instance, String loggedId, Deadline deadline)
             throws EngineException {
-        QueryResult server = commands.run(OPERATION, "SELECT @@global.server_id, @@global.read_only", deadline)
-                .get(0);
-        String currentId = server.text(0, 0);
-        boolean writable = server.text(0, 1).equals("0");
+        SelectedRow server =
+                commands.run(OPERATION, Query.select("@@global.server_id", "@@global.read_only"), deadline);
+        String currentId = server.text("@@global.server_id");
+        boolean writable = server.isOff("@@global.read_only");
         String id = writerId(instance, currentId, writable);
         if (!loggedId.isEmpty()) {
             id = loggedId;
@@ -224,9 +226,7 @@ public final class ServerIdReplacer {
         commands.run(OPERATION, "SET GLOBAL server_id=" + id, deadline);
         // This session enables events after a promotion.
         commands.connection().close();
-        firstNewSession = Long.parseLong(commands.run(OPERATION, "SELECT CONNECTION_ID()", deadline)
-                .get(0)
-                .text(0, 0));
+        firstNewSession = commands.run(OPERATION, MariadbQueries.CONNECTION_ID, deadline);
         killOlderSessions(commands, deadline);
         changingInstance = "";
         changedInstance = instance;
@@ -273,16 +273,15 @@ public final class ServerIdReplacer {
     }
 
     private void killOlderSessions(CommandRunner commands, Deadline deadline) throws EngineException {
-        QueryResult sessions = commands.run(
-                        OPERATION,
-                        "SELECT ID FROM information_schema.PROCESSLIST WHERE ID<" + firstNewSession
-                                + " AND USER NOT IN ('system user','event_scheduler'," + SqlLiterals.quote(agentUser)
-                                + ")",
-                        deadline)
-                .get(0);
-        for (int i = 0; i < sessions.size(); i++) {
+        List<String> sessions = commands.run(
+                OPERATION,
+                Query.column("SELECT ID FROM information_schema.PROCESSLIST WHERE ID<" + firstNewSession
+                        + " AND USER NOT IN ('system user','event_scheduler'," + SqlLiterals.quote(agentUser)
+                        + ")"),
+                deadline);
+        for (String session : sessions) {
             try {
-                commands.tryRun("KILL " + sessions.text(i, 0), deadline);
+                commands.tryRun("KILL " + session, deadline);
             } catch (MysqlException e) {
                 if (e.code() != MysqlException.NO_SUCH_SESSION) {
                     throw commands.failure(OPERATION, e);

@@ -1,11 +1,11 @@
 package org.haarbiter.agent.engine.mysql.mariadb;
 
-import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.mysql.client.CommandRunner;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
-import org.haarbiter.agent.engine.mysql.client.QueryResult;
+import org.haarbiter.agent.engine.mysql.client.Query;
 import org.haarbiter.common.time.Deadline;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -21,8 +21,13 @@ import org.slf4j.LoggerFactory;
 final class TableRebuildKiller {
     private static final Logger LOG = LoggerFactory.getLogger(TableRebuildKiller.class);
 
-    private static final String REBUILDS_SQL = "SELECT QUERY_ID FROM information_schema.PROCESSLIST WHERE"
-            + " COMMAND IN ('Slave_SQL','Slave_worker') AND STATE IN ('copy to tmp table','Enabling keys','altering table')";
+    /** Finds none while another channel's applier runs: the process list does not show an applier's channel. */
+    private static final Query<List<String>> REBUILD_QUERY_IDS = Query.column(
+                    "SELECT QUERY_ID FROM information_schema.PROCESSLIST WHERE COMMAND IN ('Slave_SQL','Slave_worker')"
+                            + " AND STATE IN ('copy to tmp table','Enabling keys','altering table')")
+            .and(
+                    MariadbQueries.RUNNING_APPLIERS,
+                    (ids, channels) -> Set.of("").containsAll(channels) ? ids : List.of());
 
     private final CommandRunner commands;
 
@@ -53,24 +58,10 @@ final class TableRebuildKiller {
     }
 
     private List<String> queryIds(Deadline deadline) throws EngineException {
-        List<QueryResult> results;
         try {
-            results = commands.tryRunSlow(REBUILDS_SQL + ";SHOW ALL SLAVES STATUS", deadline);
+            return commands.tryRunSlow(REBUILD_QUERY_IDS, deadline);
         } catch (MysqlException e) {
             throw commands.failure("checking what the applier is doing", e);
         }
-        QueryResult channels = results.get(1);
-        for (int i = 0; i < channels.size(); i++) {
-            if (!channels.text(i, "Connection_name").isEmpty()
-                    && channels.text(i, "Slave_SQL_Running").equals("Yes")) {
-                // The process list does not show to which channel an applier belongs.
-                return List.of();
-            }
-        }
-        List<String> queryIds = new ArrayList<>();
-        for (int i = 0; i < results.get(0).size(); i++) {
-            queryIds.add(results.get(0).text(i, 0));
-        }
-        return queryIds;
     }
 }

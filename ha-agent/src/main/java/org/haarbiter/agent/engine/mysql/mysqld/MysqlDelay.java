@@ -1,5 +1,7 @@
 package org.haarbiter.agent.engine.mysql.mysqld;
 
+import static org.haarbiter.agent.engine.mysql.mysqld.MysqlQueries.DEFAULT_CHANNEL;
+
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.mysql.client.CommandRunner;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
@@ -16,7 +18,6 @@ import org.slf4j.LoggerFactory;
 final class MysqlDelay {
     private static final Logger LOG = LoggerFactory.getLogger(MysqlDelay.class);
 
-    private static final String DEFAULT_CHANNEL = " FOR CHANNEL ''";
     private static final String DELAY_SQL =
             "SELECT DESIRED_DELAY FROM performance_schema.replication_applier_configuration" + " WHERE CHANNEL_NAME=''";
     private static final String DUMMY_SOURCE_SQL = "CHANGE REPLICATION SOURCE TO SOURCE_HOST='127.0.0.1', SOURCE_PORT=1"

@@ -1,5 +1,16 @@
 package org.haarbiter.agent.engine.mysql.mysqld;
 
+import static org.haarbiter.agent.engine.mysql.mysqld.MysqlQueries.ALLOW_READS;
+import static org.haarbiter.agent.engine.mysql.mysqld.MysqlQueries.DEFAULT_CHANNEL;
+import static org.haarbiter.agent.engine.mysql.mysqld.MysqlQueries.GO_OFFLINE;
+import static org.haarbiter.agent.engine.mysql.mysqld.MysqlQueries.READ_ONLY;
+import static org.haarbiter.agent.engine.mysql.mysqld.MysqlQueries.RESET_REPLICA;
+import static org.haarbiter.agent.engine.mysql.mysqld.MysqlQueries.START_APPLIER;
+import static org.haarbiter.agent.engine.mysql.mysqld.MysqlQueries.START_RECEIVER;
+import static org.haarbiter.agent.engine.mysql.mysqld.MysqlQueries.START_REPLICA;
+import static org.haarbiter.agent.engine.mysql.mysqld.MysqlQueries.STOP_RECEIVER;
+import static org.haarbiter.agent.engine.mysql.mysqld.MysqlQueries.STOP_REPLICA;
+
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -17,7 +28,10 @@ import org.haarbiter.agent.engine.ProgressListener;
 import org.haarbiter.agent.engine.PromoteRequest;
 import org.haarbiter.agent.engine.RebuildOptions;
 import org.haarbiter.agent.engine.ReplicationThreads;
+import org.haarbiter.agent.engine.mysql.FullProbe;
+import org.haarbiter.agent.engine.mysql.ReplicationRows;
 import org.haarbiter.agent.engine.mysql.SqlEngine;
+import org.haarbiter.agent.engine.mysql.SqlQueries;
 import org.haarbiter.agent.engine.mysql.checks.CheckRunner;
 import org.haarbiter.agent.engine.mysql.checks.EventScheduler;
 import org.haarbiter.agent.engine.mysql.checks.MysqlEligibilityChecks;
@@ -25,9 +39,11 @@ import org.haarbiter.agent.engine.mysql.checks.SemiSyncPlugins;
 import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
+import org.haarbiter.agent.engine.mysql.client.Query;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.client.ReconnectingMysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.ResumableQuery;
+import org.haarbiter.agent.engine.mysql.client.SelectedRow;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
 import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
 import org.haarbiter.agent.engine.mysql.rebuild.ErrantTransactionExporter;
@@ -39,7 +55,6 @@ import org.haarbiter.agent.engine.mysql.replication.ApplierErrorTracker;
 import org.haarbiter.agent.engine.mysql.replication.ApplierStallDetector;
 import org.haarbiter.agent.engine.mysql.replication.MysqlChannels;
 import org.haarbiter.agent.engine.mysql.replication.ProbeResult;
-import org.haarbiter.agent.engine.mysql.replication.ReplicaConnectionReader;
 import org.haarbiter.agent.engine.mysql.replication.ReplicaStatus;
 import org.haarbiter.agent.engine.mysql.replication.UnmanagedChannels;
 import org.haarbiter.agent.engine.mysql.truncation.BinlogTruncator;
@@ -71,21 +86,16 @@ public final class MysqlEngine extends SqlEngine {
      */
     private static final long UNLIMITED_TIMEOUT_MILLIS = 3_600_000;
 
-    private static final String READ_ONLY = "SET GLOBAL super_read_only=1";
-    private static final String NO_OP = "DO 0";
-
-    /**
-     * The clause for the group's channel. A member may also have unmanaged channels; without this clause a statement
-     * applies to all channels, or is rejected.
-     */
-    private static final String DEFAULT_CHANNEL = " FOR CHANNEL ''";
-
-    private static final String STOP_RECEIVER = "STOP REPLICA IO_THREAD" + DEFAULT_CHANNEL;
-    private static final String START_RECEIVER = "START REPLICA IO_THREAD" + DEFAULT_CHANNEL;
-    private static final String START_APPLIER = "START REPLICA SQL_THREAD" + DEFAULT_CHANNEL;
-    private static final String START_REPLICA = "START REPLICA" + DEFAULT_CHANNEL;
-    private static final String STOP_REPLICA = "STOP REPLICA" + DEFAULT_CHANNEL;
-    private static final String RESET_REPLICA = "RESET REPLICA ALL" + DEFAULT_CHANNEL;
+    /** A commit moves from gtid_owned to gtid_executed, and the server reads them in this order, so none is missed. */
+    private static final Query<SelectedRow> PROBE = Query.select(
+            "@@server_uuid",
+            "@@version",
+            "@@global.read_only",
+            "@@global.offline_mode",
+            "@@global.gtid_owned",
+            "@@global.gtid_executed",
+            "@@global.gtid_purged",
+            "@@thread_handling");
 
     /**
      * The options for reconnecting to a source. By default a replica retries once a minute and stops after ten
@@ -95,11 +105,6 @@ public final class MysqlEngine extends SqlEngine {
             "SOURCE_CONNECT_RETRY=1, SOURCE_RETRY_COUNT=100000, SOURCE_HEARTBEAT_PERIOD=0.2";
 
     private static final long MIN_RETRIES = 1_000;
-
-    private static final String CHANNEL_OPTIONS_SQL = "SELECT USER, CONNECTION_RETRY_INTERVAL, CONNECTION_RETRY_COUNT,"
-            + " SSL_VERIFY_SERVER_CERTIFICATE, SSL_CA_FILE FROM"
-            + " performance_schema.replication_connection_configuration WHERE CHANNEL_NAME=''";
-    private static final String ALLOW_READS = "SET GLOBAL offline_mode=0";
 
     private static final String DISABLE_SEMI_SYNC = "SET GLOBAL rpl_semi_sync_source_enabled=0";
 
@@ -153,30 +158,28 @@ public final class MysqlEngine extends SqlEngine {
     }
 
     @Override
-    public String probeSql() {
-        // A commit moves from gtid_owned to gtid_executed, and the server reads them in this order, so none is missed.
-        return "SELECT @@server_uuid, @@version, @@global.read_only, @@global.offline_mode, @@global.gtid_owned,"
-                + " @@global.gtid_executed, @@global.gtid_purged, @@thread_handling";
+    public Query<SelectedRow> probeQuery() {
+        return PROBE;
     }
 
     @Override
-    public ProbeResult parseProbe(QueryResult rows) {
-        boolean writable = rows.text(0, 2).equals("0") && rows.text(0, 3).equals("0");
+    public ProbeResult onProbe(SelectedRow row) {
+        boolean writable = row.isOff("@@global.read_only") && row.isOff("@@global.offline_mode");
         return new ProbeResult(
-                rows.text(0, 0),
-                rows.text(0, 1),
+                row.text("@@server_uuid"),
+                row.text("@@version"),
                 writable,
-                MysqlGtidSet.parse(rows.text(0, 5)),
-                ownCommits(rows.text(0, 4), rows.text(0, 0)),
-                MysqlGtidSet.parse(rows.text(0, 6)).toString(),
-                rows.text(0, 7));
+                MysqlGtidSet.parse(row.text("@@global.gtid_executed")),
+                ownCommits(row.text("@@global.gtid_owned"), row.text("@@server_uuid")),
+                MysqlGtidSet.parse(row.text("@@global.gtid_purged")).toString(),
+                row.text("@@thread_handling"));
     }
 
     /**
      * The server's own GTIDs in a value of {@code gtid_owned}, such as {@code UUID:7#12:8#15}. It assigns those when it
      * writes a commit to the binary log. An applier owns the others from the start of a transaction, and may roll it back.
      */
-    static String ownCommits(String owned, String serverUuid) {
+    private static String ownCommits(String owned, String serverUuid) {
         if (!owned.contains(serverUuid)) {
             return "";
         }
@@ -186,9 +189,9 @@ public final class MysqlEngine extends SqlEngine {
     }
 
     @Override
-    public String replicationSql() {
+    public Query<ReplicationRows> replicationQuery() {
         SemiSyncPlugins loaded = plugins;
-        String sql = "SELECT c.HOST, c.PORT, s.SERVICE_STATE AS INPUT, s.COUNT_RECEIVED_HEARTBEATS,"
+        String channelSql = "SELECT c.HOST, c.PORT, s.SERVICE_STATE AS INPUT, s.COUNT_RECEIVED_HEARTBEATS,"
                 + " s.LAST_HEARTBEAT_TIMESTAMP, s.RECEIVED_TRANSACTION_SET, s.LAST_ERROR_NUMBER, s.LAST_ERROR_MESSAGE,"
                 // The receiver's bytes show its progress within a transaction, without the locks of SHOW REPLICA
                 // STATUS.
@@ -205,8 +208,8 @@ public final class MysqlEngine extends SqlEngine {
                 + " JOIN performance_schema.replication_connection_status s USING (CHANNEL_NAME)"
                 + " JOIN performance_schema.replication_applier_status a USING (CHANNEL_NAME)"
                 + " LEFT JOIN performance_schema.replication_applier_status_by_coordinator k USING (CHANNEL_NAME)"
-                + " WHERE c.CHANNEL_NAME='';"
-                + "SELECT @@global.max_connections AS MAX_CONNECTIONS, " + RelayLogSettings.COLUMNS
+                + " WHERE c.CHANNEL_NAME=''";
+        String settingsSql = "SELECT @@global.max_connections AS MAX_CONNECTIONS, " + RelayLogSettings.COLUMNS
                 + (loaded.sourceLoaded()
                         ? ", @@global.rpl_semi_sync_source_enabled AS SOURCE_ENABLED,"
                                 + " @@global.rpl_semi_sync_source_wait_for_replica_count AS SOURCE_COUNT,"
@@ -214,19 +217,19 @@ public final class MysqlEngine extends SqlEngine {
                                 + " @@global.rpl_semi_sync_source_wait_no_replica AS SOURCE_WAITS,"
                                 + " @@global.rpl_semi_sync_source_wait_point AS SOURCE_POINT"
                         : "")
-                + (loaded.replicaLoaded() ? ", @@global.rpl_semi_sync_replica_enabled AS REPLICA_ENABLED" : "")
-                + ";SHOW GLOBAL STATUS WHERE Variable_name IN ('Rpl_semi_sync_source_status',"
+                + (loaded.replicaLoaded() ? ", @@global.rpl_semi_sync_replica_enabled AS REPLICA_ENABLED" : "");
+        String countersSql = "SHOW GLOBAL STATUS WHERE Variable_name IN ('Rpl_semi_sync_source_status',"
                 + "'Rpl_semi_sync_source_clients','Rpl_semi_sync_source_wait_sessions','Rpl_semi_sync_source_yes_tx',"
                 + "'Rpl_semi_sync_source_no_times','Rpl_semi_sync_replica_status',"
                 + "'Threads_connected','Connection_errors_max_connections')";
-        return loaded.translate(sql);
+        return ReplicationRows.query(channelSql, loaded.translate(settingsSql), loaded.translate(countersSql));
     }
 
     @Override
-    public ReplicaStatus parseReplication(List<QueryResult> results, Position applied) {
-        QueryResult channel = results.get(0);
-        QueryResult settings = results.get(1);
-        QueryResult counters = results.get(2);
+    public ReplicaStatus onReplication(ReplicationRows rows, Position applied) {
+        QueryResult channel = rows.channel();
+        QueryResult settings = rows.settings();
+        QueryResult counters = rows.counters();
         boolean configured =
                 !channel.isEmpty() && !channel.text(0, "HOST").isEmpty() && channel.number(0, "PORT", 0) > 0;
         ReplicaStatus.ReceiverState receiver = ReplicaStatus.ReceiverState.STOPPED;
@@ -302,8 +305,7 @@ public final class MysqlEngine extends SqlEngine {
     @Override
     public void refreshMetadata(ReconnectingMysqlConnection connection, ServerProcess server, Deadline deadline)
             throws MysqlException {
-        plugins = SemiSyncPlugins.of(
-                connection.run(server, SemiSyncPlugins.SQL, deadline).get(0));
+        plugins = connection.run(server, MysqlQueries.PLUGINS, deadline);
     }
 
     /**
@@ -385,7 +387,7 @@ public final class MysqlEngine extends SqlEngine {
         // has no client data to write.
         boolean readOnly = rebuilds.isRebuilding()
                 || fences.attempt("disabling writes", true, target, READ_ONLY, start.plus(QUERY_WAIT));
-        ResumableQuery offlineQuery = new ResumableQuery("SET GLOBAL offline_mode=1");
+        ResumableQuery offlineQuery = new ResumableQuery(GO_OFFLINE);
         boolean disconnected =
                 fences.attempt("disconnecting clients", false, target, offlineQuery, start.plus(DISCONNECT_TIMEOUT));
         if (!disconnected && gracePeriod.remainingNanos() > 0) {
@@ -425,8 +427,8 @@ public final class MysqlEngine extends SqlEngine {
         Observation observation;
         try {
             // Also set read-only: a commit that waits for an ack is not in the position yet, but could enter it later.
-            observation = observer.toObservation(
-                    server, stopReceiver(STOP_RECEIVER + ";" + READ_ONLY + ";" + observer.fullProbeSql(), deadline), 2);
+            Query<FullProbe> seal = observer.fullProbe().after(STOP_RECEIVER, READ_ONLY);
+            observation = observer.toObservation(server, seal.parse(stopReceiver(seal.sql(), deadline)));
         } catch (MysqlException e) {
             if (isNotReplicaError(e)) {
                 setReadOnly("sealing the server", deadline);
@@ -470,7 +472,7 @@ public final class MysqlEngine extends SqlEngine {
                 "disconnecting readers that may block replication",
                 false,
                 local.process(),
-                "SET GLOBAL offline_mode=1",
+                GO_OFFLINE,
                 Deadline.after(DISCONNECT_TIMEOUT));
         // Offline mode exempts administrative accounts, such as a backup's.
         return evictor.tryRunEvictingReaders(query, deadline);
@@ -517,7 +519,7 @@ public final class MysqlEngine extends SqlEngine {
         boolean hasReplicas = status != null && status.hasEnoughSyncReplicas(request.requiredAcks());
         if (!hasReplicas || !observer.hasApplied(request.targetPosition())) {
             startLogAndAwaitApplied(
-                    hasReplicas || hasWaitingCommits(status, deadline) ? NO_OP : NEW_BINARY_LOG,
+                    hasReplicas || hasWaitingCommits(status, deadline) ? SqlQueries.NO_OP : SqlQueries.NEW_BINARY_LOG,
                     request.targetPosition(),
                     deadline);
         }
@@ -569,15 +571,12 @@ public final class MysqlEngine extends SqlEngine {
         while (true) {
             long remainingMillis = deadline.remaining().toMillis();
             long stepMillis = Math.max(1, Math.min(WAIT_STEP.toMillis(), remainingMillis));
-            List<QueryResult> results = commands.run(
+            MysqlQueries.GtidWait wait = commands.run(
                     operation,
-                    (polled ? NO_OP : startLogSql)
-                            + ";SELECT GTID_SUBTRACT(" + SqlLiterals.quote(target) + ", @@global.gtid_executed);"
-                            + "SELECT WAIT_FOR_EXECUTED_GTID_SET(" + SqlLiterals.quote(target) + ", "
-                            + stepMillis + "e-3)",
+                    MysqlQueries.awaitGtids(target, stepMillis).after(polled ? SqlQueries.NO_OP : startLogSql),
                     deadline.plus(WAIT_STEP));
-            missing = polled ? missing : results.get(1).text(0, 0);
-            if (results.get(2).text(0, 0).equals("0")) {
+            missing = polled ? missing : wait.missing();
+            if (wait.reached()) {
                 LOG.info(
                         "applied {} in {} ms",
                         missing.isEmpty() ? "no outstanding transactions" : missing,
@@ -603,7 +602,7 @@ public final class MysqlEngine extends SqlEngine {
             if (deadline.hasPassed()) {
                 throw new EngineException(operation + ": timed out");
             }
-            if (stallDetector.isStalled(results.get(1).text(0, 0), System.nanoTime())) {
+            if (stallDetector.isStalled(wait.missing(), System.nanoTime())) {
                 evictor.disconnectReaders(deadline);
             }
         }
@@ -639,8 +638,7 @@ public final class MysqlEngine extends SqlEngine {
     public void releaseCommits(String replicated, Duration timeout) throws EngineException {
         Deadline deadline = Deadline.after(timeout);
         String operation = "committing an empty transaction";
-        ProbeResult probe =
-                parseProbe(commands.run(operation, probeSql(), deadline).get(0));
+        ProbeResult probe = onProbe(commands.run(operation, probeQuery(), deadline));
         MysqlGtidSet logged = MysqlGtidSet.parse(probe.waitingCommits()).union(probe.applied());
         if (!probe.writable()) {
             return;
@@ -673,9 +671,7 @@ public final class MysqlEngine extends SqlEngine {
         String disable = plugins.translate(DISABLE_SEMI_SYNC);
         try {
             // Also opens the second session, which cannot connect while the statement runs.
-            QueryResult dumpThreads = commands.tryRunSlow(
-                            ReplicaConnectionReader.MYSQL_SEMI_SYNC_DUMP_THREADS, deadline)
-                    .get(0);
+            List<String> dumpThreads = commands.tryRunSlow(MysqlQueries.SEMI_SYNC_DUMP_THREADS, deadline);
             try {
                 commands.tryRun(disable, deadline.atMost(ACK_RECEIVER_EXIT));
                 return;
@@ -684,7 +680,7 @@ public final class MysqlEngine extends SqlEngine {
                     throw e;
                 }
             }
-            commands.tryRunSlow("KILL QUERY " + dumpThreads.text(0, 0), deadline);
+            commands.tryRunSlow("KILL QUERY " + dumpThreads.get(0), deadline);
         } catch (MysqlException e) {
             LOG.info("{}: new connections may wait for up to 1 s: {}", operation, e.getMessage());
         }
@@ -722,20 +718,15 @@ public final class MysqlEngine extends SqlEngine {
             }
         }
         ServerProcess server = local.process();
-        List<QueryResult> workers = fences.queryOrNull(
-                "listing the applier workers",
-                server,
-                "SELECT t.PROCESSLIST_ID FROM performance_schema.replication_applier_status_by_worker w"
-                        + " JOIN performance_schema.threads t USING (THREAD_ID) WHERE w.CHANNEL_NAME=''",
-                Deadline.after(STOP_TIMEOUT));
+        List<String> workers = fences.queryOrNull(
+                "listing the applier workers", server, MysqlQueries.APPLIER_WORKERS, Deadline.after(STOP_TIMEOUT));
         int killed = 0;
         if (workers != null) {
-            for (int i = 0; i < workers.get(0).size(); i++) {
-                String kill = "KILL " + workers.get(0).text(i, 0);
-                killed += fences.queryOrNull("killing an applier worker", server, kill, Deadline.after(STOP_TIMEOUT))
-                                == null
-                        ? 0
-                        : 1;
+            for (String worker : workers) {
+                if (fences.attempt(
+                        "killing an applier worker", false, server, "KILL " + worker, Deadline.after(STOP_TIMEOUT))) {
+                    killed++;
+                }
             }
         }
         LOG.warn("the applier held a partial transaction from the old source; killed {} workers", killed);
@@ -755,9 +746,7 @@ public final class MysqlEngine extends SqlEngine {
 
     /** Reads the plugins again: one may have been installed since the last housekeeping round. */
     private SemiSyncPlugins rereadPlugins(Deadline deadline) throws EngineException {
-        SemiSyncPlugins loaded =
-                SemiSyncPlugins.of(commands.run("checking the semi-sync plugins", SemiSyncPlugins.SQL, deadline)
-                        .get(0));
+        SemiSyncPlugins loaded = commands.run("checking the semi-sync plugins", MysqlQueries.PLUGINS, deadline);
         plugins = loaded;
         return loaded;
     }
@@ -806,10 +795,7 @@ public final class MysqlEngine extends SqlEngine {
         Deadline halfDeadline = deadline.half();
         try (MysqlConnection source =
                 local.openRemoteSession(request.source(), settings().replication(), halfDeadline)) {
-            return source.run("SELECT @@global.read_only OR @@global.offline_mode", halfDeadline)
-                    .get(0)
-                    .text(0, 0)
-                    .equals("0");
+            return source.run(MysqlQueries.IS_WRITABLE, halfDeadline);
         } catch (IOException | MysqlException e) {
             LOG.warn(
                     "keeping the unreadable relay log, because {} is unavailable: {}",
@@ -884,22 +870,19 @@ public final class MysqlEngine extends SqlEngine {
             case NONE -> START_REPLICA;
             case RECEIVER -> START_APPLIER;
             case APPLIER -> START_RECEIVER;
-            case BOTH -> NO_OP;
+            case BOTH -> SqlQueries.NO_OP;
         };
     }
 
     /** True if the channel has its account and TLS options, and retries its source every second. A manually configured channel usually does not. */
     private boolean hasOptions(String operation, Deadline deadline) throws EngineException {
-        QueryResult channel =
-                commands.run(operation, CHANNEL_OPTIONS_SQL, deadline).get(0);
-        return !channel.isEmpty()
-                && !settings().replicationAccount().isOutdated(channel.text(0, "USER"))
-                && channel.number(0, "CONNECTION_RETRY_INTERVAL", 0) == 1
-                && channel.number(0, "CONNECTION_RETRY_COUNT", 0) >= MIN_RETRIES
-                && local.channelTls()
-                        .isAppliedTo(
-                                channel.text(0, "SSL_VERIFY_SERVER_CERTIFICATE").equals("YES"),
-                                channel.text(0, "SSL_CA_FILE"));
+        MysqlQueries.ConnectionOptions options = commands.run(operation, MysqlQueries.CONNECTION_OPTIONS, deadline)
+                .orElse(null);
+        return options != null
+                && !settings().replicationAccount().isOutdated(options.user())
+                && options.retrySeconds() == 1
+                && options.retries() >= MIN_RETRIES
+                && local.channelTls().isAppliedTo(options.verifiesCertificate(), options.caFile());
     }
 
     // Errant transactions and rebuilds.
@@ -934,7 +917,7 @@ public final class MysqlEngine extends SqlEngine {
             commands.run(operation, READ_ONLY + ";" + ALLOW_READS, deadline);
             return export.run();
         } finally {
-            commands.run(operation, "SET GLOBAL offline_mode=1", Deadline.after(QUERY_TIMEOUT));
+            commands.run(operation, GO_OFFLINE, Deadline.after(QUERY_TIMEOUT));
         }
     }
 
@@ -979,7 +962,8 @@ public final class MysqlEngine extends SqlEngine {
     /** Makes the server read-only, then probes its replication status. */
     private ReplicaStatus setReadOnly(String operation, Deadline deadline) throws EngineException {
         try {
-            return observer.updateReplication(commands.tryRun(READ_ONLY + ";" + observer.fullProbeSql(), deadline), 1);
+            return observer.updateReplication(
+                    commands.tryRun(observer.fullProbe().after(READ_ONLY), deadline));
         } catch (MysqlException e) {
             killIfCommitsStuck(e);
             throw commands.failure(operation + ": disabling writes", e);
@@ -998,9 +982,9 @@ public final class MysqlEngine extends SqlEngine {
                 || !status.semiSync().sourceEnabled()) {
             return;
         }
-        List<QueryResult> offlineMode = fences.queryOrNull(
-                "checking offline_mode", server, "SELECT @@global.offline_mode", Deadline.after(DISCONNECT_TIMEOUT));
-        if (offlineMode != null && offlineMode.get(0).text(0, 0).equals("1")) {
+        Boolean offline = fences.queryOrNull(
+                "checking offline_mode", server, MysqlQueries.IS_OFFLINE, Deadline.after(DISCONNECT_TIMEOUT));
+        if (offline != null && offline) {
             throw starter.killForWaitingCommits(server);
         }
     }

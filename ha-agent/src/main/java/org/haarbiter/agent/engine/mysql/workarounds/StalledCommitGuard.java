@@ -157,7 +157,7 @@ final class StalledCommitGuard {
             QueryResult waiting =
                     connection.run(server, WAITING_SESSION_SQL, deadline).get(0);
             // A fence, a backup's release or an earlier agent may have killed it.
-            killedWaiter |= !waiting.isEmpty() && waiting.text(0, 2).equals("Killed");
+            killedWaiter |= !waiting.isEmpty() && waiting.text(0, "COMMAND").equals("Killed");
             boolean healthy = transfers.syncReplicaResponds() && !leaderContactEnd.hasPassed();
             // The timeout counts from the start of the statement. One that has outlasted it has a longer timeout, or
             // none.
@@ -178,8 +178,8 @@ final class StalledCommitGuard {
             QueryResult idle =
                     connection.run(server, IDLE_SESSIONS_SQL, deadline).get(0);
             for (int i = 0; i < idle.size(); i++) {
-                if (!admins.contains(idle.text(i, 1))) {
-                    killSoftly(connection, server, idle.text(i, 0), deadline);
+                if (!admins.contains(idle.text(i, "USER"))) {
+                    killSoftly(connection, server, idle.text(i, "ID"), deadline);
                     closed++;
                 }
             }
@@ -198,10 +198,10 @@ final class StalledCommitGuard {
             long waitingMillis,
             Deadline deadline)
             throws MysqlException {
-        if (waiting.isEmpty() || lastSession.equals(server.instance() + " " + waiting.text(0, 0))) {
+        if (waiting.isEmpty() || lastSession.equals(server.instance() + " " + waiting.text(0, "ID"))) {
             return;
         }
-        String host = waiting.text(0, 1);
+        String host = waiting.text(0, "HOST");
         int port = portOf(host);
         boolean disconnected = port > 0;
         // Only an ack ends the wait after this kill. If the replica's is lost, the agent sends one or kills the server.
@@ -209,11 +209,11 @@ final class StalledCommitGuard {
                 && server.killProblem() == null
                 && agentReplica.endOfLog(connection, server, deadline) != null) {
             killedWaiter = true;
-            killSoftly(connection, server, waiting.text(0, 0), deadline);
+            killSoftly(connection, server, waiting.text(0, "ID"), deadline);
         } else if (disconnected) {
             disconnected = connectionReset.resetClient(port) > 0;
         }
-        lastSession = server.instance() + " " + waiting.text(0, 0);
+        lastSession = server.instance() + " " + waiting.text(0, "ID");
         if (disconnected) {
             LOG.warn(
                     "a commit has waited {} ms for an ack: disconnected its client {}, whose query timeout"
@@ -251,7 +251,7 @@ final class StalledCommitGuard {
                 .get(0);
         List<Integer> ports = new ArrayList<>();
         for (int i = 0; i < threads.size(); i++) {
-            ports.add(portOf(threads.text(i, 1)));
+            ports.add(portOf(threads.text(i, "HOST")));
         }
         return ports;
     }
