@@ -8,7 +8,7 @@ import org.haarbiter.agent.engine.mysql.relaylog.RelayLogSettings;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The response to {@link StatusQueries#replicationQuery}.
+ * The response to {@link StatusReader#replicationQuery}.
  *
  * @param channel one row for the group's replication channel, or none
  * @param settings one row of global variables, including {@link RelayLogSettings#COLUMNS}

@@ -26,7 +26,6 @@ import org.haarbiter.agent.engine.mysql.client.FenceRunner;
 import org.haarbiter.agent.engine.mysql.client.LocalServer;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
-import org.haarbiter.agent.engine.mysql.client.Query;
 import org.haarbiter.agent.engine.mysql.client.ReplicationTls;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
 import org.haarbiter.agent.engine.mysql.prepare.OriginalsRecorder;
@@ -57,17 +56,16 @@ import org.slf4j.LoggerFactory;
  * The common part of the MySQL and MariaDB engines. It wires the components that probe, fence, check and rebuild the server, and
  * implements the commands whose steps are the same on both.
  */
-public abstract class SqlEngine implements Engine, StatusQueries, ConfigChecker.EngineChecks, SqlHousekeeper.Tasks {
+public abstract class SqlEngine implements Engine, ConfigChecker.EngineChecks, SqlHousekeeper.Tasks {
 
     private static final Logger LOG = LoggerFactory.getLogger(SqlEngine.class);
-
-    private static final Duration KILL_QUERY_TIMEOUT = Duration.ofMillis(100);
 
     /** How long the external channel may delay a fence: long enough to send the statement that stops it. */
     private static final Duration CHANNEL_STOP_SEND = Duration.ofMillis(2);
 
     private static final Duration CHANNEL_STOP_WAIT = Duration.ofMillis(100);
 
+    protected final SqlComponents parts;
     protected final LocalServer local;
     protected final CommandRunner commands;
     protected final FenceRunner fences;
@@ -94,7 +92,7 @@ public abstract class SqlEngine implements Engine, StatusQueries, ConfigChecker.
     private volatile String drainedInstance = "";
 
     protected SqlEngine(MysqlSettings settings, SqlDialect dialect, UnmanagedChannels.Dialect channelDialect) {
-        this.serverProbe = new SqlProbe(settings, dialect, this, new ProbeListener());
+        this.serverProbe = new SqlProbe(settings, dialect, this::statusReader, new ProbeListener());
         this.local = serverProbe.localServer();
         this.commands = new CommandRunner(local);
         this.fences = new FenceRunner(local, commands);
@@ -112,7 +110,7 @@ public abstract class SqlEngine implements Engine, StatusQueries, ConfigChecker.
                 new RelayLogFlusher(settings.dataDirectory(), settings.rebuild().stateDirectory(), local::isAdopted);
         this.observer = new SqlObserver(
                 local,
-                this,
+                this::statusReader,
                 commands,
                 rebuilds,
                 stallResolver,
@@ -133,6 +131,23 @@ public abstract class SqlEngine implements Engine, StatusQueries, ConfigChecker.
         this.originals = new OriginalsRecorder(local);
         this.preparer = new SqlPreparer(local, originals, housekeeper::recheck, this::onShutdown);
         this.starter = new ServerStarter(local);
+        WriteDrainer drainer = new WriteDrainer(commands, fences, observer, rebuilds);
+        this.parts = new SqlComponents(
+                local,
+                commands,
+                fences,
+                drainer,
+                evictor,
+                serverProbe,
+                observer,
+                housekeeper,
+                rebuilds,
+                stallResolver,
+                driftDetector,
+                externalChannel,
+                relayLog,
+                runningEvents,
+                starter);
         housekeeper.start();
     }
 
@@ -159,10 +174,12 @@ public abstract class SqlEngine implements Engine, StatusQueries, ConfigChecker.
         }
     }
 
-    /** The statement that makes the server read-only; it waits for running commits. */
-    protected abstract String readOnlySql();
+    /** Always the same instance. It is first needed by a probe or a command, so the subclass can create it. */
+    protected abstract StatusReader statusReader();
 
-    protected abstract String allowWritesSql();
+    /** Implements {@link #drain}, except for the external channel. */
+    protected abstract @Nullable Observation drainWrites(ServerProcess server, Deadline deadline)
+            throws EngineException;
 
     /**
      * The transactions in the binary logs that the primary is missing; null if there are none.
@@ -419,7 +436,8 @@ public abstract class SqlEngine implements Engine, StatusQueries, ConfigChecker.
             applied = protocol.parse(sealed.applied()).covers(protocol.parse(sealed.received()));
         } else {
             FullProbe result = commands.run("reading the sealed position", observer.fullProbe(), deadline);
-            applied = onProbe(result.probe())
+            applied = statusReader()
+                    .onProbe(result.probe())
                     .applied()
                     .covers(observer.updateReplication(result).received());
         }
@@ -504,62 +522,6 @@ public abstract class SqlEngine implements Engine, StatusQueries, ConfigChecker.
         }
     }
 
-    /**
-     * Disables writes and reads the position in one request. All clients wait for both steps, and a second request
-     * would add scheduling delay for the server's and the agent's threads.
-     */
-    protected @Nullable Observation drainWrites(ServerProcess server, Deadline deadline) throws EngineException {
-        String operation = "draining writes for a switchover";
-        Query<FullProbe> query = observer.fullProbe().after(SqlQueries.SAVE_WRITABLE, readOnlySql());
-        String verifyLogSql = verifyLogSql();
-        if (verifyLogSql != null) {
-            // With the binary log off, the position would omit the last commits.
-            query = query.followedBy(verifyLogSql);
-        }
-        try {
-            return observer.toObservation(server, commands.tryRun(query, deadline));
-        } catch (MysqlException e) {
-            if (e.code() == MysqlException.NO_BINARY_LOGGING) {
-                // The server stays read-only.
-                rebuilds.onLogClosed();
-                throw commands.failure(operation, e);
-            }
-            if (e.kind() == MysqlException.Kind.TIMEOUT) {
-                fences.queryOrNull(
-                        "killing the blocked statement",
-                        server,
-                        "KILL QUERY " + commands.connection().connectionId(),
-                        Deadline.after(KILL_QUERY_TIMEOUT));
-            }
-            // The session's lock_wait_timeout is 1 s.
-            Deadline recoveryDeadline = Deadline.after(Duration.ofMillis(1_500));
-            // A server that was already read-only must stay so. After a reconnect the variable is unset, with the same
-            // effect.
-            if (commands.run(operation, SqlQueries.WAS_WRITABLE, recoveryDeadline)) {
-                // The statement may have taken effect despite the error.
-                commands.run(operation, allowWritesSql(), recoveryDeadline);
-            }
-            throw new EngineException(
-                    operation + ": " + e.getMessage()
-                            + (e.code() == MysqlException.LOCK_WAIT_TIMEOUT || e.kind() == MysqlException.Kind.TIMEOUT
-                                    ? ": blocked by a long-running statement, LOCK TABLES, or commits that wait for an"
-                                            + " ack; writes are enabled again"
-                                    : ""),
-                    e);
-        }
-    }
-
-    /** Throws unless commits wait for the expected number of acks. */
-    protected final void verifyRequiredAcks(String operation, int expectedAcks, Deadline deadline)
-            throws EngineException {
-        int actualAcks =
-                observer.queryReplication(operation, deadline).semiSync().requiredAcks();
-        if (actualAcks != expectedAcks) {
-            throw new EngineException(operation + ": commits wait for " + actualAcks + " acks (expected " + expectedAcks
-                    + "): the setting was changed externally");
-        }
-    }
-
     @Override
     public final int disconnectClients(Duration timeout) throws EngineException {
         if (locksClientsOut()) {
@@ -587,7 +549,7 @@ public abstract class SqlEngine implements Engine, StatusQueries, ConfigChecker.
         record ExportState(FullProbe server, SqlQueries.BinaryLogs logs) {}
         ExportState state =
                 commands.run(operation, observer.fullProbe().and(SqlQueries.BINARY_LOGS, ExportState::new), deadline);
-        ProbeResult probe = onProbe(state.server().probe());
+        ProbeResult probe = statusReader().onProbe(state.server().probe());
         ReplicaStatus status = observer.updateReplication(state.server());
         if (probe.writable()) {
             throw new EngineException(operation + ": the server is writable (must be fenced)");

@@ -6,6 +6,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.BiFunction;
+import java.util.function.Supplier;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.HostUsage;
 import org.haarbiter.agent.engine.Observation;
@@ -73,7 +74,7 @@ public final class SqlObserver implements AutoCloseable {
 
     private final LocalServer local;
     private final ServerMonitor<ServerProcess> monitor;
-    private final StatusQueries queries;
+    private final Supplier<StatusReader> reader;
     private final CommandRunner commands;
     private final RebuildCoordinator rebuilds;
     private final StallResolver stallResolver;
@@ -107,7 +108,7 @@ public final class SqlObserver implements AutoCloseable {
     /** Starts the disk canary. The observer closes the disk monitor. */
     SqlObserver(
             LocalServer local,
-            StatusQueries queries,
+            Supplier<StatusReader> reader,
             CommandRunner commands,
             RebuildCoordinator rebuilds,
             StallResolver stallResolver,
@@ -120,7 +121,7 @@ public final class SqlObserver implements AutoCloseable {
         MysqlSettings settings = local.settings();
         this.local = local;
         this.monitor = local.monitor();
-        this.queries = queries;
+        this.reader = reader;
         this.commands = commands;
         this.rebuilds = rebuilds;
         this.stallResolver = stallResolver;
@@ -194,13 +195,13 @@ public final class SqlObserver implements AutoCloseable {
             statusConnection.drainPending(server, deadline);
             deadlockDetector.reset();
             if (!attachedInstance.equals(server.instance())) {
-                queries.onAttach(statusConnection, server, deadline);
+                reader.get().onAttach(statusConnection, server, deadline);
                 attachedInstance = server.instance();
             }
             stallResolver.restoreSemiSync(statusConnection, server, deadline);
-            ReplicationRows rows = statusConnection.run(server, queries.replicationQuery(), deadline);
+            ReplicationRows rows = statusConnection.run(server, reader.get().replicationQuery(), deadline);
             relayLog.onSettings(server.instance(), RelayLogSettings.of(rows.settings()));
-            status = queries.onReplication(rows, probe.applied());
+            status = reader.get().onReplication(rows, probe.applied());
             status = sourceErrors.adjust(status);
             lastStatus = status;
             statusFresh = true;
@@ -255,7 +256,7 @@ public final class SqlObserver implements AutoCloseable {
         ProblemCollector.addIfAny(problems, canary.rootProblem());
         ProblemCollector.addIfAny(problems, local.connectionReset().unavailable());
         ProblemCollector.addIfAny(problems, server.killProblem());
-        Problem backupProblem = queries.backupProblem();
+        Problem backupProblem = reader.get().backupProblem();
         ProblemCollector.addIfAny(problems, backupProblem);
         problems.addAll(unmanagedChannels.problems());
         ProblemCollector.addIfAny(problems, externalChannel.problem());
@@ -352,7 +353,7 @@ public final class SqlObserver implements AutoCloseable {
     }
 
     private void verifyLog(ServerProcess server, boolean writable, Deadline deadline) throws MysqlException {
-        String sql = queries.verifyLogSql();
+        String sql = reader.get().verifyLogSql();
         try {
             if (sql != null && !logClosed) {
                 statusConnection.run(server, sql, deadline);
@@ -382,7 +383,12 @@ public final class SqlObserver implements AutoCloseable {
             CheckResults checks) {
         return new Observation(
                 new ServerStatus(
-                        state, detail, instance, queries.writerId(instance, probe), probe.version(), probe.writable()),
+                        state,
+                        detail,
+                        instance,
+                        reader.get().writerId(instance, probe),
+                        probe.version(),
+                        probe.writable()),
                 new ReplicationStatus(
                         status == null ? null : status.source(),
                         status != null && status.receiver() == ReplicaStatus.ReceiverState.RUNNING,
@@ -398,7 +404,7 @@ public final class SqlObserver implements AutoCloseable {
                         status == null ? -1 : status.semiSync().requiredAcks(),
                         waitingMillis,
                         probe.waitingCommits(),
-                        queries.cancelledUpTo(),
+                        reader.get().cancelledUpTo(),
                         status == null ? ReplicaConnections.UNKNOWN : replicaReader.last()),
                 status != null && (acksRequested ? status.semiSync().replicaEnabled() : status.maySendAcks()),
                 problems,
@@ -407,7 +413,7 @@ public final class SqlObserver implements AutoCloseable {
                         probe.applied().isEmpty()
                                 && (status == null || status.received().isEmpty()),
                         probe.purged(),
-                        queries.lostMillis(),
+                        reader.get().lostMillis(),
                         PriorPosition.NONE,
                         databases.contents()),
                 Observation.DEFAULT_PRIORITY,
@@ -430,7 +436,7 @@ public final class SqlObserver implements AutoCloseable {
      * {@link #updateReplication} or {@link #toObservation}.
      */
     public Query<FullProbe> fullProbe() {
-        return queries.probeQuery().and(queries.replicationQuery(), TO_FULL_PROBE);
+        return reader.get().probeQuery().and(reader.get().replicationQuery(), TO_FULL_PROBE);
     }
 
     /** Queries the current replication status for a command. */
@@ -438,10 +444,21 @@ public final class SqlObserver implements AutoCloseable {
         return updateReplication(commands.run(operation, fullProbe(), deadline));
     }
 
+    /** Throws unless commits wait for the expected number of acks. */
+    public void verifyRequiredAcks(String operation, int expectedAcks, Deadline deadline) throws EngineException {
+        int actualAcks = queryReplication(operation, deadline).semiSync().requiredAcks();
+        if (actualAcks != expectedAcks) {
+            throw new EngineException(operation + ": commits wait for " + actualAcks + " acks (expected " + expectedAcks
+                    + "): the setting was changed externally");
+        }
+    }
+
     /** Records and returns the replication state that a command has just read. */
     public ReplicaStatus updateReplication(FullProbe result) {
-        ReplicaStatus status = queries.onReplication(
-                result.replication(), queries.onProbe(result.probe()).applied());
+        ReplicaStatus status = reader.get()
+                .onReplication(
+                        result.replication(),
+                        reader.get().onProbe(result.probe()).applied());
         lastStatus = status;
         return status;
     }
@@ -460,7 +477,7 @@ public final class SqlObserver implements AutoCloseable {
                         previous.state(),
                         previous.detail(),
                         previous.instance(),
-                        queries.onProbe(result.probe()),
+                        reader.get().onProbe(result.probe()),
                         updateReplication(result),
                         previous.lagMillis(),
                         previous.sourceLastSeenMillis(),

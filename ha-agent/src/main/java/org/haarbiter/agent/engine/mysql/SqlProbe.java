@@ -6,6 +6,7 @@ import java.nio.file.NoSuchFileException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.Supplier;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.mysql.client.LocalServer;
@@ -32,7 +33,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Finds the server's process and sends it {@link StatusQueries#probeQuery}, which takes no lock, on a dedicated
+ * Finds the server's process and sends it {@link StatusReader#probeQuery}, which takes no lock, on a dedicated
  * connection.
  */
 public final class SqlProbe implements ServerProbe<ServerProcess> {
@@ -46,7 +47,7 @@ public final class SqlProbe implements ServerProbe<ServerProcess> {
             Query.select("@@server_id", "@@version", "@@global.read_only");
 
     private final MysqlSettings settings;
-    private final StatusQueries queries;
+    private final Supplier<StatusReader> reader;
     private final Listener probeListener;
     private final LocalServer local;
     private final ServerMonitor<ServerProcess> monitor;
@@ -84,9 +85,9 @@ public final class SqlProbe implements ServerProbe<ServerProcess> {
         boolean isStallExpected();
     }
 
-    SqlProbe(MysqlSettings settings, SqlDialect dialect, StatusQueries queries, Listener probeListener) {
+    SqlProbe(MysqlSettings settings, SqlDialect dialect, Supplier<StatusReader> reader, Listener probeListener) {
         this.settings = settings;
-        this.queries = queries;
+        this.reader = reader;
         this.probeListener = probeListener;
         this.local = new LocalServer(settings, dialect, this);
         this.monitor = local.monitor();
@@ -293,7 +294,7 @@ public final class SqlProbe implements ServerProbe<ServerProcess> {
     public void send() throws ProbeException {
         try {
             Objects.requireNonNull(session)
-                    .send((versionRejection == null ? queries.probeQuery() : MINIMAL_PROBE).sql());
+                    .send((versionRejection == null ? reader.get().probeQuery() : MINIMAL_PROBE).sql());
         } catch (MysqlException e) {
             throw toProbeException(e);
         }
@@ -318,7 +319,7 @@ public final class SqlProbe implements ServerProbe<ServerProcess> {
             if (versionRejection != null) {
                 return unsupportedServer(MINIMAL_PROBE.parse(results), versionRejection);
             }
-            probe = queries.onProbe(queries.probeQuery().parse(results));
+            probe = reader.get().onProbe(reader.get().probeQuery().parse(results));
         } catch (MysqlException e) {
             throw toProbeException(e);
         }

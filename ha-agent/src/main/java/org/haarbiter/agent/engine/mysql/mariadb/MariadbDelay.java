@@ -18,12 +18,6 @@ final class MariadbDelay {
     private static final Logger LOG = LoggerFactory.getLogger(MariadbDelay.class);
     private static final String OPERATION = "removing the replication delay";
 
-    /** Stops the receiver thread, even if its source does not respond. */
-    @FunctionalInterface
-    interface ReceiverControl {
-        void stop(String operation, Deadline deadline) throws EngineException;
-    }
-
     private MariadbDelay() {}
 
     /**
@@ -34,7 +28,7 @@ final class MariadbDelay {
      */
     static boolean remove(
             CommandRunner commands,
-            ReceiverControl receiver,
+            MariadbReceiver receiver,
             MariadbGtidSet applied,
             MariadbGtidSet target,
             Deadline deadline)

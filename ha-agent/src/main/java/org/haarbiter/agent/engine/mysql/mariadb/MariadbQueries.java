@@ -19,6 +19,12 @@ import org.haarbiter.common.model.position.Position;
 
 /** The queries of MariaDB's commands, each with the type of its result. */
 final class MariadbQueries {
+    static final String READ_ONLY = "SET GLOBAL read_only=1";
+    static final String ALLOW_WRITES = "SET GLOBAL read_only=0";
+
+    /** After a failed rotation, {@code log_bin} still shows 1. SHOW MASTER STATUS would block behind waiting commits. */
+    static final String VERIFY_LOG = "SELECT BINLOG_GTID_POS('-', 4)";
+
     static final Query<String> SERVER_ID = Query.value("SELECT @@global.server_id");
 
     static final Query<Long> CONNECTION_ID =

@@ -32,6 +32,7 @@ import org.haarbiter.agent.engine.mysql.FullProbe;
 import org.haarbiter.agent.engine.mysql.ReplicationRows;
 import org.haarbiter.agent.engine.mysql.SqlEngine;
 import org.haarbiter.agent.engine.mysql.SqlQueries;
+import org.haarbiter.agent.engine.mysql.StatusReader;
 import org.haarbiter.agent.engine.mysql.checks.CheckRunner;
 import org.haarbiter.agent.engine.mysql.checks.EventScheduler;
 import org.haarbiter.agent.engine.mysql.checks.MysqlEligibilityChecks;
@@ -69,7 +70,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** The engine for MySQL 8.0.27 and newer, with GTIDs. The server must be configured to start fenced. */
-public final class MysqlEngine extends SqlEngine {
+public final class MysqlEngine extends SqlEngine implements StatusReader {
     private static final Logger LOG = LoggerFactory.getLogger(MysqlEngine.class);
 
     private static final Duration EMPTY_COMMIT_WAIT = Duration.ofMillis(200);
@@ -409,13 +410,14 @@ public final class MysqlEngine extends SqlEngine {
     }
 
     @Override
-    protected String readOnlySql() {
-        return READ_ONLY;
+    protected StatusReader statusReader() {
+        return this;
     }
 
     @Override
-    protected String allowWritesSql() {
-        return "SET GLOBAL super_read_only=0, GLOBAL read_only=0";
+    protected @Nullable Observation drainWrites(ServerProcess server, Deadline deadline) throws EngineException {
+        return parts.drainer()
+                .drain(server, READ_ONLY, "SET GLOBAL super_read_only=0, GLOBAL read_only=0", null, deadline);
     }
 
     @Override
@@ -621,7 +623,7 @@ public final class MysqlEngine extends SqlEngine {
         Deadline deadline = Deadline.after(timeout);
         String operation = "setting required acks to " + requiredAcks;
         recordOriginals();
-        verifyRequiredAcks(operation, expectedAcks, deadline);
+        observer.verifyRequiredAcks(operation, expectedAcks, deadline);
         if (requiredAcks > 0) {
             if (!plugins.sourceLoaded() && !rereadPlugins(deadline).sourceLoaded()) {
                 throw pluginMissing(operation);

@@ -13,7 +13,7 @@ import org.haarbiter.common.time.Deadline;
 import org.jspecify.annotations.Nullable;
 
 /** An engine's status queries, and the interpretation of their results. The probe thread and commands call it concurrently. */
-public interface StatusQueries {
+public interface StatusReader {
     /** The query that every probe runs. It takes no lock. */
     Query<SelectedRow> probeQuery();
 
