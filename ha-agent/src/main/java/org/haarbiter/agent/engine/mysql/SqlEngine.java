@@ -61,24 +61,22 @@ public abstract class SqlEngine implements Engine, ConfigChecker.EngineChecks, S
     private static final Logger LOG = LoggerFactory.getLogger(SqlEngine.class);
 
     /** How long the external channel may delay a fence: long enough to send the statement that stops it. */
-    private static final Duration CHANNEL_STOP_SEND = Duration.ofMillis(2);
+    private static final Duration CHANNEL_STOP_SEND_TIMEOUT = Duration.ofMillis(2);
 
     private static final Duration CHANNEL_STOP_WAIT = Duration.ofMillis(100);
 
     protected final SqlComponents parts;
     protected final LocalServer local;
     protected final CommandRunner commands;
-    protected final FenceRunner fences;
-    protected final ReaderEvictor evictor;
+    private final FenceRunner fences;
     protected final RebuildCoordinator rebuilds;
     protected final StallResolver stallResolver;
     protected final SqlObserver observer;
-    protected final RelayLogFlusher relayLog;
+    private final RelayLogFlusher relayLog;
     protected final RunningEvents runningEvents;
-    protected final ExternalChannel externalChannel;
-    protected final SemiSyncDriftDetector driftDetector = new SemiSyncDriftDetector();
+    private final ExternalChannel externalChannel;
 
-    protected final SqlProbe serverProbe;
+    private final SqlProbe serverProbe;
     private final BlockedWriteResolver writeResolver;
     private final UnmanagedChannels unmanagedChannels;
 
@@ -86,7 +84,7 @@ public abstract class SqlEngine implements Engine, ConfigChecker.EngineChecks, S
     protected final SqlHousekeeper housekeeper;
     private final OriginalsRecorder originals;
     private final SqlPreparer preparer;
-    protected final ServerStarter starter;
+    private final ServerStarter starter;
 
     /** The server process that was drained and not promoted since; empty for none. */
     private volatile String drainedInstance = "";
@@ -97,7 +95,8 @@ public abstract class SqlEngine implements Engine, ConfigChecker.EngineChecks, S
         this.commands = new CommandRunner(local);
         this.fences = new FenceRunner(local, commands);
         this.writeResolver = new BlockedWriteResolver(settings, dialect.sessionsSql());
-        this.evictor = new ReaderEvictor(local, commands, fences, writeResolver);
+        ReaderEvictor evictor = new ReaderEvictor(local, commands, fences, writeResolver);
+        SemiSyncDriftDetector driftDetector = new SemiSyncDriftDetector();
         this.stallResolver = new StallResolver(local, writeResolver, driftDetector);
         this.unmanagedChannels = new UnmanagedChannels(channelDialect, settings);
         this.externalChannel = new ExternalChannel(channelDialect, settings);
@@ -200,7 +199,7 @@ public abstract class SqlEngine implements Engine, ConfigChecker.EngineChecks, S
             throws EngineException;
 
     /** Implements {@link #fence}, except for the external channel. */
-    protected abstract void fenceClients(Duration timeout, GracePeriod gracePeriod) throws EngineException;
+    protected abstract void fenceClients(GracePeriod gracePeriod) throws EngineException;
 
     /** Implements {@link #seal}, except for the external channel. */
     protected abstract @Nullable Observation sealGroupChannel(Duration timeout) throws EngineException;
@@ -387,8 +386,8 @@ public abstract class SqlEngine implements Engine, ConfigChecker.EngineChecks, S
     @Override
     public final void fence(Duration timeout, GracePeriod gracePeriod) throws EngineException {
         // First, while the replicas can still acknowledge the applier's last commits.
-        boolean stopped = trySuspendExternalChannel(CHANNEL_STOP_SEND);
-        fenceClients(timeout, gracePeriod);
+        boolean stopped = trySuspendExternalChannel(CHANNEL_STOP_SEND_TIMEOUT);
+        fenceClients(gracePeriod);
         if (!stopped && !trySuspendExternalChannel(CHANNEL_STOP_WAIT)) {
             LOG.warn("clients are fenced, but the external channel has not stopped yet");
             housekeeper.wakeUp();

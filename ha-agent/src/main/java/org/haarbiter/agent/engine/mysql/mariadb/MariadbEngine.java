@@ -170,7 +170,7 @@ public final class MariadbEngine extends SqlEngine {
     // Commands.
 
     @Override
-    protected void fenceClients(Duration timeout, GracePeriod gracePeriod) throws EngineException {
+    protected void fenceClients(GracePeriod gracePeriod) throws EngineException {
         fence.fence(gracePeriod);
     }
 

@@ -4,6 +4,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.function.BiFunction;
 import org.haarbiter.agent.engine.mysql.checks.SemiSyncPlugins;
+import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.Query;
 import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
 import org.haarbiter.agent.engine.mysql.replication.ReplicaConnectionReader;
@@ -26,6 +27,11 @@ final class MysqlQueries {
     static final String START_REPLICA = "START REPLICA" + DEFAULT_CHANNEL;
     static final String STOP_REPLICA = "STOP REPLICA" + DEFAULT_CHANNEL;
     static final String RESET_REPLICA = "RESET REPLICA ALL" + DEFAULT_CHANNEL;
+
+    private static final int NOT_CONFIGURED = 1200;
+
+    /** ER_REPLICA_FATAL_ERROR. A statement fails with it if the channel has no source. */
+    static final int FATAL_ERROR = 13117;
 
     static final Query<Boolean> IS_OFFLINE =
             Query.value("SELECT @@global.offline_mode").map("1"::equals);
@@ -77,6 +83,11 @@ final class MysqlQueries {
     private static final BiFunction<String, String, GtidWait> TO_GTID_WAIT = GtidWait::of;
 
     private MysqlQueries() {}
+
+    /** True if a replication statement has failed because the channel has no source. */
+    static boolean isNotReplicaError(MysqlException e) {
+        return e.kind() == MysqlException.Kind.REJECTED && (e.code() == NOT_CONFIGURED || e.code() == FATAL_ERROR);
+    }
 
     /**
      * Waits until the server has applied these GTIDs.
