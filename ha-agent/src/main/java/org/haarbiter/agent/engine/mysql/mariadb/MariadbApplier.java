@@ -14,6 +14,8 @@ import org.haarbiter.agent.engine.mysql.client.Query;
 import org.haarbiter.agent.engine.mysql.client.ResumableQuery;
 import org.haarbiter.agent.engine.mysql.client.SelectedRow;
 import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
+import org.haarbiter.agent.engine.mysql.mariadb.MariadbFollowPlanner.Backlog;
+import org.haarbiter.agent.engine.mysql.mariadb.MariadbFollowPlanner.RelayLogVerdict;
 import org.haarbiter.agent.engine.mysql.mariadb.MariadbQueries.Positions;
 import org.haarbiter.agent.engine.mysql.prepare.UnloggedGtids;
 import org.haarbiter.agent.engine.mysql.replication.ApplierErrorTracker;
@@ -145,16 +147,16 @@ final class MariadbApplier {
      *
      * @param newSource true if the source changes. Its commits may wait for this replica, so readers that block the
      *     applier are disconnected, and a table rebuild is not awaited
-     * @param mayDiscard see {@link FollowRequest#sourceHasAll}
+     * @throws EngineException if a part is unapplied, and {@link MariadbFollowPlanner#afterWait} keeps it
      */
     void awaitAppliedOrStall(
-            Positions positions, String target, boolean newSource, boolean mayDiscard, Deadline deadline)
+            FollowRequest request, Positions positions, String target, boolean newSource, Deadline deadline)
             throws EngineException {
         Deadline halfDeadline = deadline.half();
         try {
             Positions reached = awaitApplied(
                     positions, target, newSource ? repointStallDetector : null, newSource, halfDeadline, deadline);
-            if (!mayDiscard && !hasApplied(reached, target)) {
+            if (!mayDiscard(request, Backlog.TABLE_REBUILD) && !hasApplied(reached, target)) {
                 throw new EngineException(
                         "the applier is rebuilding a table, and is interrupted only once the new source is writable");
             }
@@ -163,12 +165,16 @@ final class MariadbApplier {
         } catch (EngineException e) {
             Positions latest = commands.run("reading the applied position", MariadbQueries.POSITIONS, deadline);
             String progress = latest.replicated() + " of " + target;
-            if (!progress.equals(stuckAt) || !mayDiscard) {
+            if (!mayDiscard(request, progress.equals(stuckAt) ? Backlog.STUCK : Backlog.PROGRESSING)) {
                 stuckAt = progress;
                 throw e;
             }
             LOG.warn("{}; discarding the remainder, which the source will resend", e.getMessage());
         }
+    }
+
+    private static boolean mayDiscard(FollowRequest request, Backlog backlog) {
+        return MariadbFollowPlanner.afterWait(request, backlog) == RelayLogVerdict.DISCARD_SOURCE_HAS_ALL;
     }
 
     /**

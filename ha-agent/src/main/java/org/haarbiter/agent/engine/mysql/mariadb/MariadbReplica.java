@@ -16,6 +16,9 @@ import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
 import org.haarbiter.agent.engine.mysql.client.Query;
 import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
+import org.haarbiter.agent.engine.mysql.mariadb.MariadbFollowPlanner.Channel;
+import org.haarbiter.agent.engine.mysql.mariadb.MariadbFollowPlanner.RelayLogVerdict;
+import org.haarbiter.agent.engine.mysql.mariadb.MariadbFollowPlanner.Step;
 import org.haarbiter.agent.engine.mysql.mariadb.MariadbQueries.Positions;
 import org.haarbiter.agent.engine.mysql.rebuild.RebuildCoordinator;
 import org.haarbiter.agent.engine.mysql.replication.ReplicaStatus;
@@ -133,13 +136,7 @@ final class MariadbReplica {
                         snapshot.positions(),
                         statusReader.onProbe(snapshot.server().probe()),
                         deadline);
-        // After an operator's STOP SLAVE, a plain start would discard the relay log, and the source may fail before it
-        // has resent that.
-        boolean resumed = stopped
-                && !skipped
-                && request.source().equals(status.source())
-                && status.applierErrno() == 0
-                && !MariadbDelay.isDelayed(commands, deadline)
+        boolean resumed = mustApply(MariadbFollowPlanner.beforeStart(request, status, skipped), deadline)
                 && applier.resumeRelayLog(
                         server, statusReader.onProbe(snapshot.server().probe()).applied(), deadline);
         if (resumed) {
@@ -155,40 +152,9 @@ final class MariadbReplica {
             status = observer.updateReplication(snapshot.server());
         }
         String semiSyncSql = semiSyncSql(request, status);
-        try {
-            MariadbChannelStatus channel = snapshot.channel();
-            if (replacesAccount || (channel.exists() && channel.usesFilePositions())) {
-                if (request.source().equals(status.source()) && status.applierRunning()) {
-                    applier.awaitAppliedByFilePosition(operation, deadline);
-                }
-                repoint(request, status, kept, snapshot.positions(), semiSyncSql, operation, deadline);
-            } else {
-                // A manually configured channel usually reconnects only once a minute.
-                boolean hasOptions = !channel.exists()
-                        || (channel.connectRetrySeconds() == 1
-                                && !settings.replicationAccount().isOutdated(channel.user())
-                                && local.channelTls().isAppliedTo(channel.verifiesCertificate(), channel.caFile()));
-                configureSource(
-                        request, status, kept, hasOptions, snapshot.positions(), semiSyncSql, operation, deadline);
-            }
-        } catch (EngineException e) {
-            if (!(e.getCause() instanceof MysqlException cause) || cause.code() != MASTER_INFO_ERROR) {
-                throw e;
-            }
-            // The server was killed while deleting its relay logs, and rejects every replication statement except RESET
-            // SLAVE ALL. The logs are unreadable anyway, so it resumes from its applied position.
-            LOG.warn("{}: {}; recreating the replication settings", operation, cause.getMessage());
-            commands.run(operation, "RESET SLAVE ALL", deadline);
-            Snapshot refreshed = commands.run(operation, snapshotQuery(), deadline);
-            repoint(
-                    request,
-                    observer.updateReplication(refreshed.server()),
-                    kept,
-                    refreshed.positions(),
-                    semiSyncSql,
-                    operation,
-                    deadline);
-        }
+        Channel channel = replacesAccount ? Channel.MUST_CHANGE : classify(snapshot.channel());
+        configureOrRecreate(
+                new Change(operation, request, kept, semiSyncSql), status, channel, snapshot.positions(), deadline);
         waitingCommits.onFollowing();
         serverIds.onWritesKept(server.instance());
         if (!semiSyncSql.isEmpty()) {
@@ -203,52 +169,98 @@ final class MariadbReplica {
         }
     }
 
-    private void configureSource(
-            FollowRequest request,
-            ReplicaStatus status,
-            ReplicationThreads kept,
-            boolean hasOptions,
-            Positions positions,
-            String semiSyncSql,
-            String operation,
-            Deadline deadline)
+    private boolean mustApply(RelayLogVerdict verdict, Deadline deadline) throws EngineException {
+        return verdict == RelayLogVerdict.APPLY_UNLESS_DELAYED && !MariadbDelay.isDelayed(commands, deadline);
+    }
+
+    private Channel classify(MariadbChannelStatus channel) {
+        if (!channel.exists()) {
+            return Channel.CURRENT;
+        }
+        if (channel.usesFilePositions()) {
+            return Channel.MUST_CHANGE;
+        }
+        // A manually configured channel usually reconnects only once a minute.
+        boolean hasOptions = channel.connectRetrySeconds() == 1
+                && !settings.replicationAccount().isOutdated(channel.user())
+                && local.channelTls().isAppliedTo(channel.verifiesCertificate(), channel.caFile());
+        return hasOptions ? Channel.CURRENT : Channel.OUTDATED_OPTIONS;
+    }
+
+    /**
+     * The change that one request makes to the channel.
+     *
+     * @param kept the threads that stay stopped
+     * @param semiSyncSql see {@link MariadbReplica#semiSyncSql}
+     */
+    private record Change(String operation, FollowRequest request, ReplicationThreads kept, String semiSyncSql) {}
+
+    private void configureOrRecreate(
+            Change change, ReplicaStatus status, Channel channel, Positions positions, Deadline deadline)
             throws EngineException {
-        boolean sameSource = request.source().equals(status.source());
-        if (sameSource && !hasOptions && status.applierRunning() && !MariadbDelay.isDelayed(commands, deadline)) {
-            // Prevent a second attempt from discarding the relay log: no other server may have its transactions.
-            applier.forgetLastAttempt();
-            try {
-                // Its wait for the applier ends halfway to the deadline, which leaves time to start again.
-                repoint(request, status, kept, positions, semiSyncSql, operation, deadline);
-            } catch (EngineException e) {
-                if (e.getCause() != null) {
-                    throw e;
+        try {
+            configure(change, status, channel, positions, deadline);
+        } catch (EngineException e) {
+            if (!(e.getCause() instanceof MysqlException cause) || cause.code() != MASTER_INFO_ERROR) {
+                throw e;
+            }
+            // The server was killed while deleting its relay logs, and rejects every replication statement except RESET
+            // SLAVE ALL. The logs are unreadable anyway, so it resumes from its applied position.
+            LOG.warn("{}: {}; recreating the replication settings", change.operation(), cause.getMessage());
+            commands.run(change.operation(), "RESET SLAVE ALL", deadline);
+            Snapshot refreshed = commands.run(change.operation(), snapshotQuery(), deadline);
+            repoint(change, observer.updateReplication(refreshed.server()), refreshed.positions(), deadline);
+        }
+    }
+
+    private void configure(Change change, ReplicaStatus status, Channel channel, Positions positions, Deadline deadline)
+            throws EngineException {
+        String operation = change.operation();
+        String startSql = startSql(change.kept());
+        Step step = MariadbFollowPlanner.nextStep(change.request(), status, change.kept(), channel);
+        if (step == Step.UPDATE_OPTIONS && MariadbDelay.isDelayed(commands, deadline)) {
+            // A delayed replica keeps its options, and with them its relay log.
+            step = MariadbFollowPlanner.nextStep(change.request(), status, change.kept(), Channel.CURRENT);
+        }
+        switch (step) {
+            case NONE -> {}
+            case KEEP_APPLIER_STOPPED -> commands.run(operation, SqlQueries.NO_OP, deadline);
+            case START_THREADS -> commands.run(operation, change.semiSyncSql() + startSql, deadline);
+            case RESTART_RECEIVER -> {
+                receiver.stop(operation, deadline);
+                commands.run(operation, change.semiSyncSql() + startSql, deadline);
+            }
+            case RESET_CONNECTION -> {
+                commands.run(operation, change.semiSyncSql() + SqlQueries.NO_OP, deadline);
+                if (!receiver.resetConnection(change.request(), operation, deadline)
+                        && !change.semiSyncSql().isEmpty()) {
+                    receiver.stop(operation, deadline);
+                    commands.run(operation, startSql, deadline);
                 }
-                // Keeping the received transactions matters more than the options.
-                LOG.warn("{}: cannot change the channel's options: {}", operation, e.getMessage());
-                commands.run(operation, semiSyncSql + "START SLAVE", deadline);
             }
-        } else if (sameSource && kept.hasApplier() && status.isReceiverStarted()) {
-            commands.run(operation, semiSyncSql + SqlQueries.NO_OP, deadline);
-            if ((request.reconnect() || !semiSyncSql.isEmpty())
-                    && !receiver.resetConnection(request, operation, deadline)
-                    && !semiSyncSql.isEmpty()) {
-                receiver.stop(operation, deadline);
-                commands.run(operation, startSql(kept), deadline);
+            case UPDATE_OPTIONS -> updateOptions(change, status, positions, deadline);
+            case APPLY_BY_FILE_POSITION_AND_REPOINT -> {
+                applier.awaitAppliedByFilePosition(operation, deadline);
+                repoint(change, status, positions, deadline);
             }
-        } else if (sameSource) {
-            boolean stopped = status.receiver() == ReplicaStatus.ReceiverState.STOPPED;
-            boolean restart = request.reconnect() || !semiSyncSql.isEmpty();
-            if (restart && !stopped) {
-                receiver.stop(operation, deadline);
+            case REPOINT -> repoint(change, status, positions, deadline);
+        }
+    }
+
+    private void updateOptions(Change change, ReplicaStatus status, Positions positions, Deadline deadline)
+            throws EngineException {
+        // Prevent a second attempt from discarding the relay log: no other server may have its transactions.
+        applier.forgetLastAttempt();
+        try {
+            // Its wait for the applier ends halfway to the deadline, which leaves time to start again.
+            repoint(change, status, positions, deadline);
+        } catch (EngineException e) {
+            if (e.getCause() != null) {
+                throw e;
             }
-            if (restart || stopped || !status.applierRunning()) {
-                // Also after error 1236, which the server does not retry: the source has caught up by now, or soon
-                // will.
-                commands.run(operation, semiSyncSql + startSql(kept), deadline);
-            }
-        } else {
-            repoint(request, status, kept, positions, semiSyncSql, operation, deadline);
+            // Keeping the received transactions matters more than the options.
+            LOG.warn("{}: cannot change the channel's options: {}", change.operation(), e.getMessage());
+            commands.run(change.operation(), change.semiSyncSql() + "START SLAVE", deadline);
         }
     }
 
@@ -256,32 +268,25 @@ final class MariadbReplica {
      * Repoints the replica to another source.
      *
      * @param initialStatus a recent replication status
-     * @param kept the threads that stay stopped
      * @param positions as read at the same time
      */
-    private void repoint(
-            FollowRequest request,
-            ReplicaStatus initialStatus,
-            ReplicationThreads kept,
-            Positions positions,
-            String semiSyncSql,
-            String operation,
-            Deadline deadline)
+    private void repoint(Change change, ReplicaStatus initialStatus, Positions positions, Deadline deadline)
             throws EngineException {
-        HostPort source = request.source();
+        String operation = change.operation();
+        HostPort source = change.request().source();
         ReplicaStatus status = initialStatus;
         boolean newChannel = status.source() == null;
-        if (status.receiver() != ReplicaStatus.ReceiverState.STOPPED) {
+        if (status.isReceiverStarted()) {
             FullProbe stopped = receiver.stop(operation, deadline);
             status = stopped == null ? status : observer.updateReplication(stopped);
         }
-        if (status.applierRunning() && !MariadbDelay.isDelayed(commands, deadline)) {
+        if (mustApply(MariadbFollowPlanner.beforeRepoint(status), deadline)) {
             // Stopping the applier too would discard the unapplied relay log.
             applier.awaitAppliedOrStall(
+                    change.request(),
                     positions,
                     status.received().toString(),
                     !source.equals(initialStatus.source()),
-                    request.sourceHasAll(),
                     deadline);
         }
         if (!newChannel) {
@@ -290,7 +295,7 @@ final class MariadbReplica {
         applier.onRelayLogDiscarded(positions);
         evictor.runEvictingReaders(
                 operation,
-                semiSyncSql + "CHANGE MASTER TO MASTER_HOST="
+                change.semiSyncSql() + "CHANGE MASTER TO MASTER_HOST="
                         + SqlLiterals.quote(source.host())
                         + ", MASTER_PORT=" + source.port()
                         // The agents' connectivity checks have tested the login with this account.
@@ -300,7 +305,8 @@ final class MariadbReplica {
                         + local.channelTls().sourceOptions("MASTER")
                         + (newChannel ? settings.replicationTls().newChannelOptions("MASTER") : "")
                         + ", MASTER_CONNECT_RETRY=1, MASTER_HEARTBEAT_PERIOD=0.2, MASTER_USE_GTID=slave_pos"
-                        + (positions.hasLocalWrites() ? ", MASTER_DEMOTE_TO_SLAVE=1" : "") + ";" + startSql(kept),
+                        + (positions.hasLocalWrites() ? ", MASTER_DEMOTE_TO_SLAVE=1" : "") + ";"
+                        + startSql(change.kept()),
                 deadline);
     }
 

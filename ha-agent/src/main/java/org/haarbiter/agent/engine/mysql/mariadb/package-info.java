@@ -7,6 +7,7 @@
  *   <li>{@code MariadbWaitingCommits}: what ends a commit's wait for an ack
  *   <li>{@code MariadbFence} and {@code MariadbPromoter}: disabling and enabling writes
  *   <li>{@code MariadbReplica}: sealing and following, through {@code MariadbReceiver} and {@code MariadbApplier}
+ *   <li>{@code MariadbFollowPlanner}: how to follow, and whether the relay log may be discarded
  * </ul>
  */
 @NullMarked

@@ -53,7 +53,7 @@ final class MysqlApplier {
         try {
             commands.tryRun(START_APPLIER, deadline);
         } catch (MysqlException e) {
-            if (MysqlRelayLogRepair.UNREADABLE_RELAY_LOG.contains(e.code())) {
+            if (MysqlFollowPlanner.isUnreadable(e.code())) {
                 // The files stay until a primary can replace them, and the server's seal proves nothing.
                 relayLog.distrust(deadline);
             } else if (!isNotReplicaError(e)) {

@@ -4,7 +4,6 @@ import static org.haarbiter.agent.engine.mysql.mysqld.MysqlQueries.DEFAULT_CHANN
 import static org.haarbiter.agent.engine.mysql.mysqld.MysqlQueries.STOP_REPLICA;
 
 import java.io.IOException;
-import java.util.Set;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.FollowRequest;
 import org.haarbiter.agent.engine.mysql.SqlComponents;
@@ -13,6 +12,7 @@ import org.haarbiter.agent.engine.mysql.client.LocalServer;
 import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
+import org.haarbiter.agent.engine.mysql.mysqld.MysqlFollowPlanner.RelayLogVerdict;
 import org.haarbiter.agent.engine.mysql.relaylog.RelayLogFlusher;
 import org.haarbiter.agent.engine.mysql.replication.ReplicaStatus;
 import org.haarbiter.common.model.text.ErrorText;
@@ -26,14 +26,6 @@ import org.slf4j.LoggerFactory;
  */
 final class MysqlRelayLogRepair {
     private static final Logger LOG = LoggerFactory.getLogger(MysqlRelayLogRepair.class);
-
-    static final int RELAY_LOG_READ_FAILURE = 13121;
-
-    /**
-     * ER_RELAY_LOG_INIT and ER_REPLICA_RLI_INIT_REPOSITORY of a statement, and the applier's ER_REPLICA_RELAY_LOG_READ_FAILURE and
-     * ER_SERVER_REPLICA_AM_INIT_REPOSITORY.
-     */
-    static final Set<Integer> UNREADABLE_RELAY_LOG = Set.of(1380, 1872, RELAY_LOG_READ_FAILURE, 13124);
 
     private final MysqlSettings settings;
     private final LocalServer local;
@@ -55,12 +47,12 @@ final class MysqlRelayLogRepair {
     }
 
     boolean isNeeded(int error) {
-        return UNREADABLE_RELAY_LOG.contains(error) && !discarded;
+        return MysqlFollowPlanner.needsNewRelayLog(error, discarded);
     }
 
     /** The goal may rest on the last report of a primary that has lost its power too, so the source must show that it is writable now. */
-    boolean canRefetch(FollowRequest request, Deadline deadline) {
-        if (!request.sourceHasAll()) {
+    boolean mayDiscard(FollowRequest request, int error, Deadline deadline) {
+        if (MysqlFollowPlanner.afterError(request, error, discarded) != RelayLogVerdict.DISCARD_IF_SOURCE_WRITABLE) {
             return false;
         }
         Deadline halfDeadline = deadline.half();

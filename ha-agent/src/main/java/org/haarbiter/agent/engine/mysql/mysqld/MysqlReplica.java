@@ -26,6 +26,8 @@ import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
 import org.haarbiter.agent.engine.mysql.client.Query;
 import org.haarbiter.agent.engine.mysql.client.ResumableQuery;
 import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
+import org.haarbiter.agent.engine.mysql.mysqld.MysqlFollowPlanner.RelayLogVerdict;
+import org.haarbiter.agent.engine.mysql.mysqld.MysqlFollowPlanner.Step;
 import org.haarbiter.agent.engine.mysql.rebuild.RebuildCoordinator;
 import org.haarbiter.agent.engine.mysql.replication.ReplicaStatus;
 import org.haarbiter.agent.engine.mysql.workarounds.ReaderEvictor;
@@ -109,8 +111,7 @@ final class MysqlReplica {
         if (status != null
                 && status.source() != null
                 && !status.applierRunning()
-                && (status.applierErrno() == 0
-                        || MysqlRelayLogRepair.UNREADABLE_RELAY_LOG.contains(status.applierErrno()))) {
+                && (status.applierErrno() == 0 || MysqlFollowPlanner.isUnreadable(status.applierErrno()))) {
             applier.start(deadline);
             return null;
         }
@@ -125,13 +126,13 @@ final class MysqlReplica {
         }
         evictor.awaitPendingStatement(operation, deadline);
         ReplicaStatus status = setReadOnly(operation, deadline);
-        if (!relayLogRepair.isNeeded(status.applierErrno()) || !relayLogRepair.canRefetch(request, deadline)) {
+        if (!relayLogRepair.mayDiscard(request, status.applierErrno(), deadline)) {
             try {
                 startReplication(request, status, operation, deadline);
                 return;
             } catch (EngineException e) {
-                if (!(e.getCause() instanceof MysqlException cause && relayLogRepair.isNeeded(cause.code()))
-                        || !relayLogRepair.canRefetch(request, deadline)) {
+                if (!(e.getCause() instanceof MysqlException cause)
+                        || !relayLogRepair.mayDiscard(request, cause.code(), deadline)) {
                     throw e;
                 }
             }
@@ -154,27 +155,20 @@ final class MysqlReplica {
         // The options wait for the end of an external stop, because changing them would discard the relay log.
         boolean configured = request.source().equals(status.source())
                 && (kept != ReplicationThreads.NONE || hasOptions(operation, deadline));
-        if ((request.reconnect() && configured)
-                || (status.receiver() == ReplicaStatus.ReceiverState.CONNECTING
-                        && !(configured && semiSyncSql.isEmpty()))) {
-            // A separate request: in a combined one, the reset could hit the connection to the new source.
+        Step step = MysqlFollowPlanner.nextStep(request, status, configured, !semiSyncSql.isEmpty());
+        if (MysqlFollowPlanner.stopsReceiverFirst(request, status, step)) {
             try {
                 receiver.stop(STOP_RECEIVER, deadline);
             } catch (MysqlException e) {
                 throw commands.failure(operation, e);
             }
         }
-        if (configured) {
-            String startSql = semiSyncSql.isEmpty()
-                    ? request.reconnect()
-                                    || status.receiver() == ReplicaStatus.ReceiverState.STOPPED
-                                    || !status.applierRunning()
-                            ? startSql(kept) + ";"
-                            : ""
-                    : semiSyncSql + STOP_RECEIVER + ";" + startSql(kept) + ";";
-            commands.run(operation, startSql + ALLOW_READS, deadline);
-        } else {
-            repoint(request.source(), status, kept, semiSyncSql, operation, deadline);
+        String startSql = startSql(kept) + ";" + ALLOW_READS;
+        switch (step) {
+            case NONE -> commands.run(operation, ALLOW_READS, deadline);
+            case START_THREADS -> commands.run(operation, startSql, deadline);
+            case RESTART_RECEIVER -> commands.run(operation, semiSyncSql + STOP_RECEIVER + ";" + startSql, deadline);
+            case REPOINT -> repoint(request.source(), status, kept, semiSyncSql, operation, deadline);
         }
         if (!semiSyncSql.isEmpty()) {
             housekeeper.scheduleChannelRestart();
@@ -203,7 +197,9 @@ final class MysqlReplica {
                 + local.channelTls().sourceOptions("SOURCE");
         if (status.source() != null) {
             // While the applier runs, the unapplied relay log survives the change.
-            String startApplierSql = status.applierRunning() || kept.hasApplier() ? "" : START_APPLIER + ";";
+            String startApplierSql = MysqlFollowPlanner.beforeRepoint(status, kept) == RelayLogVerdict.START_APPLIER
+                    ? START_APPLIER + ";"
+                    : "";
             try {
                 evictor.tryRunEvictingReaders(
                         new ResumableQuery(STOP_RECEIVER + ";" + startApplierSql + semiSyncSql + changeSourceSql

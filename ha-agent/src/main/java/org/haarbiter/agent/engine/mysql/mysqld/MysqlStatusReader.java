@@ -161,7 +161,7 @@ final class MysqlStatusReader implements StatusReader {
         int applierErrno = configured ? (int) channel.number(0, failed + "_ERRNO", 0) : 0;
         String applierError = configured ? channel.text(0, failed + "_ERROR") : "";
         if (applierErrno == FATAL_ERROR && DAMAGED_HEADER.matcher(applierError).find()) {
-            applierErrno = MysqlRelayLogRepair.RELAY_LOG_READ_FAILURE;
+            applierErrno = MysqlFollowPlanner.RELAY_LOG_READ_FAILURE;
         }
         if (receiver == ReplicaStatus.ReceiverState.RUNNING && relayLogRepair.isNeeded(applierErrno)) {
             // What it receives can never be applied. The core then repeats the command to follow, which repairs that.

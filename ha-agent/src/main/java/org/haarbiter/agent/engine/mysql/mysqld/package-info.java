@@ -7,6 +7,7 @@
  *   <li>{@code MysqlWaitingCommits}: what ends a commit's wait for an ack
  *   <li>{@code MysqlFence} and {@code MysqlPromoter}: disabling and enabling writes
  *   <li>{@code MysqlReplica}: sealing and following, through {@code MysqlReceiver} and {@code MysqlApplier}
+ *   <li>{@code MysqlFollowPlanner}: how to follow, and whether the relay log may be discarded
  * </ul>
  */
 @NullMarked
