@@ -63,10 +63,3 @@ durability: lossless                # lossless | bounded | available; for newly 
 #   update-server: "10.0.9.53:53"   # the single server that receives updates; addresses only, no host names
 #   authoritative-servers: ["10.0.9.53:53", "10.0.9.54:53"]   # a switch is complete when all that respond return the new records
 #   key-file: zone-key.yaml         # 'user: KEY-NAME' and 'password: BASE64', readable by its owner only
-
-# dns:
-#   provider: zone-file             # for dnsmasq or CoreDNS; each master's ha-master.yaml names the file, in the section zone-file
-#   zone: db.example
-#   format: zone                    # zone (records) | hosts (ADDRESS NAME)
-#   soa: "ns1.db.example. hostmaster.db.example." # format zone: write an SOA record first, with an increasing serial number
-#   authoritative-servers: ["10.0.9.53:53"]       # optional; verified in addition to the file

@@ -23,9 +23,6 @@ audit-file: /var/lib/ha-arbiter/master/audit.jsonl
 #   keep: 48
 
 # files-directory: /etc/ha-arbiter/master-files   # holds the hooks and secrets that shared settings name; only root should write there
-# zone-file:                        # for the DNS provider zone-file (docs/how-to/dns.md)
-#   path: /var/lib/ha-arbiter/names/db.example    # text outside the arbiter's block is preserved
-#   reload-command: rndc reload db.example        # after each change, without a shell
 
 # log:                              # docs/how-to/logging.md
 #   level: info                     # error | warning | info | debug

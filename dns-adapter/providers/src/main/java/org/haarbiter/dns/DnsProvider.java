@@ -43,20 +43,6 @@ public interface DnsProvider extends AutoCloseable {
     }
 
     /**
-     * True if these results of {@link #readBack} show that clients get the group's desired records. A server without a usable response does
-     * not count against that, because resolvers ask another one.
-     */
-    default boolean isServed(List<VerificationResult> results) {
-        return results.stream().anyMatch(result -> result.state() == VerificationResult.State.MATCHES)
-                && results.stream().noneMatch(result -> result.state() == VerificationResult.State.DIFFERS);
-    }
-
-    /** True if the next {@link #publish} has work to finish whose absence {@link #readBack} may not show. Does not block. */
-    default boolean hasUnfinishedUpdate() {
-        return false;
-    }
-
-    /**
      * Returns problems that will affect later updates, even if all records are served now; empty if there are none. The
      * problems have no subject. Does not modify the zone.
      */

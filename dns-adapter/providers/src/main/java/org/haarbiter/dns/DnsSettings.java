@@ -6,10 +6,6 @@ public interface DnsSettings {
     /** The zone's name. */
     String zone();
 
-    /**
-     * Opens a provider with these settings. The caller closes it.
-     *
-     * @throws org.haarbiter.common.settings.SettingsException if a configured file cannot be used
-     */
+    /** Opens a provider with these settings. The caller closes it. */
     DnsProvider open();
 }

@@ -30,8 +30,8 @@ public record DnsView(
      * How and where the masters update the zone.
      *
      * @param kind the DNS provider
-     * @param server the address of the external server that receives the updates; empty if the masters hold the zone themselves, in a
-     *     file or in their embedded DNS server, or if there is no zone
+     * @param server the address of the external server that receives the updates; empty if the masters serve the zone
+     *     themselves, or if there is no zone
      */
     public record Provider(Kind kind, String server) {
         /** The masters manage no zone. */
@@ -41,7 +41,6 @@ public record DnsView(
         public enum Kind {
             NONE,
             RFC2136,
-            ZONE_FILE,
             EMBEDDED
         }
     }

@@ -41,7 +41,8 @@ import org.jspecify.annotations.Nullable;
  * @param timing the intervals and timeouts
  * @param onQuorumLoss what primaries do without masters
  * @param security the TLS settings and the login of the Sentinel port
- * @param files the files that the shared settings may use
+ * @param filesDirectory holds every file that a shared setting names. Only this master's own file sets it, so that an
+ *     admin of the API cannot make a master run or read any other file
  * @param initial the shared settings until the log has some; the first leader logs its own
  * @param log the log level and format
  */
@@ -54,7 +55,7 @@ public record MasterSettings(
         Timing timing,
         QuorumLossPolicy onQuorumLoss,
         Security security,
-        LocalFiles files,
+        Path filesDirectory,
         SettingsDocument initial,
         LogSettings log) {
 
@@ -85,16 +86,6 @@ public record MasterSettings(
      * @param keep the number of backups that are kept, at least 1
      */
     public record Backups(Path directory, int intervalSeconds, int keep) {}
-
-    /**
-     * The files that the shared settings may use. Only this master's own file names them, so that an admin of the API cannot make a master
-     * run, read or write any other.
-     *
-     * @param directory holds every file that a shared setting names
-     * @param zoneFile the file of the DNS provider {@code zone-file}; null for none
-     * @param reloadCommand is run after each change of that file; empty for none
-     */
-    public record LocalFiles(Path directory, @Nullable Path zoneFile, List<String> reloadCommand) {}
 
     /**
      * The TLS settings and the login of the Sentinel port.
@@ -164,7 +155,7 @@ public record MasterSettings(
         all.put(name, self());
         boolean waits = join || (roster.version() > 0 && !roster.masters().containsKey(name));
         return new MasterSettings(
-                clusterId, name, all, waits, storage, timing, onQuorumLoss, security, files, initial, log);
+                clusterId, name, all, waits, storage, timing, onQuorumLoss, security, filesDirectory, initial, log);
     }
 
     private static MasterSettings from(SettingsSection root) {
@@ -187,7 +178,7 @@ public record MasterSettings(
     private MasterSettings withListedName() {
         String listed = masters.containsKey(name) ? name : masters.firstKey();
         return new MasterSettings(
-                clusterId, listed, masters, join, storage, timing, onQuorumLoss, security, files, initial, log);
+                clusterId, listed, masters, join, storage, timing, onQuorumLoss, security, filesDirectory, initial, log);
     }
 
     /** Reads the file without validating the initial settings. */
@@ -256,7 +247,7 @@ public record MasterSettings(
                                         .flatMap(master -> Stream.of(master.raft(), master.agents(), master.admin()))
                                         .toList(),
                                 "every client that reaches a master could control all groups")),
-                files(root),
+                root.path("files-directory", "master-files"),
                 root.document(INITIAL),
                 LogSettings.read(root.section("log")));
     }
@@ -266,16 +257,6 @@ public record MasterSettings(
                 section.has("directory") ? section.path("directory") : Path.of(dataDirectory.normalize() + "-backups"),
                 section.intAt("interval-seconds", 3_600, 0, 604_800),
                 section.intAt("keep", 48, 1, 10_000));
-    }
-
-    private static LocalFiles files(SettingsSection root) {
-        SettingsSection zoneFile = root.section("zone-file");
-        // No shell and no quoting: use a script for anything more complex.
-        String command = zoneFile.string("reload-command", "").strip();
-        return new LocalFiles(
-                root.path("files-directory", "master-files"),
-                zoneFile.has("path") ? zoneFile.path("path") : null,
-                command.isEmpty() ? List.of() : List.of(command.split("\\s+", -1)));
     }
 
     private static @Nullable Credentials sentinelCredentials(SettingsSection root) {

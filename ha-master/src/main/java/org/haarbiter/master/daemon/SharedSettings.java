@@ -21,7 +21,6 @@ import org.haarbiter.common.settings.Timing;
 import org.haarbiter.dns.DnsSettings;
 import org.haarbiter.dns.client.DnsNameSyntax;
 import org.haarbiter.dns.rfc2136.Rfc2136Settings;
-import org.haarbiter.dns.zonefile.ZoneFileSettings;
 import org.haarbiter.master.admin.AccessRole;
 import org.haarbiter.master.admin.Authorizer;
 import org.haarbiter.master.admin.ConsoleSettings;
@@ -164,8 +163,7 @@ public record SharedSettings(
             }
             return provider == null
                     ? DnsView.Provider.NONE
-                    : new DnsView.Provider(
-                            embedded() == null ? DnsView.Provider.Kind.ZONE_FILE : DnsView.Provider.Kind.EMBEDDED, "");
+                    : new DnsView.Provider(DnsView.Provider.Kind.EMBEDDED, "");
         }
     }
 
@@ -207,7 +205,7 @@ public record SharedSettings(
 
     /** Reads the settings and the files that they name, and records every error in the section. */
     static SharedSettings read(SettingsSection root, MasterSettings local) {
-        root.confineFilesTo(local.files().directory());
+        root.confineFilesTo(local.filesDirectory());
         for (String key : List.of("timing", "on-quorum-loss")) {
             root.reject(
                     key,
@@ -417,15 +415,13 @@ public record SharedSettings(
                 switch (section.oneOf("provider", Provider.EMBEDDED)) {
                     case EMBEDDED -> EmbeddedDnsSettings.read(section, zone, local.name(), local.masters());
                     case RFC2136 -> rfc2136(section, zone);
-                    case ZONE_FILE -> zoneFile(section, zone, local.files());
                 });
     }
 
     /** How the zone is written. */
     private enum Provider {
         EMBEDDED,
-        RFC2136,
-        ZONE_FILE
+        RFC2136
     }
 
     private static @Nullable DnsSettings rfc2136(SettingsSection section, String zone) {
@@ -455,25 +451,6 @@ public record SharedSettings(
                     algorithm,
                     secret,
                     1);
-        } catch (IllegalArgumentException e) {
-            section.check(false, "zone", zone, String.valueOf(e.getMessage()));
-            return null;
-        }
-    }
-
-    private static @Nullable DnsSettings zoneFile(
-            SettingsSection section, String zone, MasterSettings.LocalFiles files) {
-        Path file = files.zoneFile();
-        section.check(file != null, "provider", "zone-file", "needs zone-file.path in the master's own file");
-        ZoneFileSettings.Format format = section.oneOf("format", ZoneFileSettings.Format.class);
-        String soa = section.has("soa") ? section.string("soa") : null;
-        int timeoutMillis = section.intAt("reload-timeout-millis", 2_000, 10, 60_000);
-        List<HostPort> authoritative = section.hostPorts("authoritative-servers", 0, 32);
-        try {
-            return file == null
-                    ? null
-                    : new ZoneFileSettings(
-                            zone, file, format, soa, files.reloadCommand(), timeoutMillis, authoritative);
         } catch (IllegalArgumentException e) {
             section.check(false, "zone", zone, String.valueOf(e.getMessage()));
             return null;

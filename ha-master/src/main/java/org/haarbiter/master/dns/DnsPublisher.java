@@ -31,7 +31,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Publishes each group's desired DNS records, and retries until they are {@linkplain DnsProvider#isServed served}. It has its own
+ * Publishes each group's desired DNS records, and retries until they are served. It has its own
  * threads and never delays a decision. Only the leader publishes.
  *
  * <p>Work starts immediately if a thread is free; otherwise the next free thread takes it as one batch. So a mass
@@ -223,12 +223,12 @@ public final class DnsPublisher implements AutoCloseable {
 
     /**
      * As {@link #publish}, for records that an earlier leader has published. They are read back first, and updated only if
-     * a server does not serve them or the provider has an unfinished update. Rewriting the whole zone would delay the
-     * failovers that often follow an election.
+     * a server does not serve them. Rewriting the whole zone would delay the failovers that often follow an
+     * election.
      */
     public void takeOver(DesiredRecords desired) {
         synchronized (tasks) {
-            if (tasks.containsKey(desired.group()) || provider.hasUnfinishedUpdate()) {
+            if (tasks.containsKey(desired.group())) {
                 publish(desired);
                 return;
             }
@@ -314,8 +314,17 @@ public final class DnsPublisher implements AutoCloseable {
         return desired;
     }
 
-    private PublishStatus toStatus(DesiredRecords desired, List<VerificationResult> results) {
-        boolean served = provider.isServed(results);
+    /**
+     * True if these results show that clients get the desired records. A server without a usable response does not
+     * count against that, because resolvers ask another one.
+     */
+    private static boolean isServed(List<VerificationResult> results) {
+        return results.stream().anyMatch(result -> result.state() == VerificationResult.State.MATCHES)
+                && results.stream().noneMatch(result -> result.state() == VerificationResult.State.DIFFERS);
+    }
+
+    private static PublishStatus toStatus(DesiredRecords desired, List<VerificationResult> results) {
+        boolean served = isServed(results);
         return new PublishStatus(desired, served, served ? "" : firstProblem(results), results);
     }
 

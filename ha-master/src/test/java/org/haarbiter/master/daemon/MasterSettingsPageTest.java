@@ -48,7 +48,7 @@ class MasterSettingsPageTest {
                         Timing.read(root.section("timing")),
                         LOCAL.onQuorumLoss(),
                         LOCAL.security(),
-                        LOCAL.files(),
+                        LOCAL.filesDirectory(),
                         LOCAL.initial(),
                         LOCAL.log()));
     }

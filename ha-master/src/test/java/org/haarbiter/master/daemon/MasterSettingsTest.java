@@ -22,7 +22,6 @@ import org.haarbiter.common.tls.CertificateNames;
 import org.haarbiter.common.tls.IdentityRules;
 import org.haarbiter.dns.DnsSettings;
 import org.haarbiter.dns.rfc2136.Rfc2136Settings;
-import org.haarbiter.dns.zonefile.ZoneFileSettings;
 import org.haarbiter.master.core.observed.DefaultPolicies;
 import org.haarbiter.master.core.state.Configuration;
 import org.haarbiter.master.core.state.policy.Durability;
@@ -72,7 +71,7 @@ class MasterSettingsTest {
 
     private SharedSettings shared(String yaml) throws IOException {
         MasterSettings local =
-                read(MASTERS, "m1", "files-directory: .\nzone-file: {path: /names, reload-command: rndc reload}\n");
+                read(MASTERS, "m1", "files-directory: .\n");
         return SettingsReader.text("shared", yaml).read(root -> SharedSettings.read(root, local));
     }
 
@@ -145,15 +144,6 @@ class MasterSettingsTest {
         writeSecret(directory.resolve("copy-key.yaml"), "user: copy\npassword: c2VjcmV0\n");
         assertThat(dns(sample("rfc2136"))).isInstanceOf(Rfc2136Settings.class);
         assertThat(dns(sample("embedded"))).isInstanceOf(EmbeddedDnsSettings.class);
-        assertThat(dns(sample("zone-file")))
-                .isEqualTo(new ZoneFileSettings(
-                        "db.example.",
-                        Path.of("/names"),
-                        ZoneFileSettings.Format.ZONE,
-                        "ns1.db.example. hostmaster.db.example.",
-                        List.of("rndc", "reload"),
-                        2_000,
-                        List.of(new HostPort("10.0.9.53", 53))));
     }
 
     @Test
@@ -255,9 +245,6 @@ class MasterSettingsTest {
                 "dns: {zone: a, server: {keys: [{key-file: ../key}]}}")) {
             assertThatThrownBy(() -> shared(yaml)).hasMessageContaining("(must be a file in " + directory + ")");
         }
-        assertThatThrownBy(
-                        () -> shared("dns: {provider: zone-file, zone: a, format: hosts, reload-command: sh, file: f}"))
-                .hasMessageContainingAll("dns.reload-command: unknown", "dns.file: unknown");
     }
 
     @Test
@@ -327,20 +314,19 @@ class MasterSettingsTest {
                           zone: db.example
                           update-server: "ns1.example:53"
                           key-file: no-such-file
-                          reload-command: rndc reload
+                          port: 53
                         """))
                 .isInstanceOf(SettingsException.class)
                 .hasMessageContaining("dns.update-server")
                 .hasMessageContaining("must be an address, not a host name")
                 .hasMessageContaining("dns.key-file")
                 .hasMessageContaining("dns.authoritative-servers")
-                .hasMessageContaining("dns.reload-command");
-        assertThatThrownBy(() -> dns("dns: {provider: zone-file, zone: a..b, soa: ns1, format: hosts}\n"))
+                .hasMessageContaining("dns.port");
+        assertThatThrownBy(() -> dns("dns: {zone: a..b}\n"))
                 .isInstanceOf(SettingsException.class)
-                .hasMessageContaining("soa: 'ns1' (only valid with format zone)")
                 .hasMessageContaining("a..b");
         assertThatThrownBy(() -> dns("dns: {provider: route53, zone: db.example}\n"))
-                .hasMessageContaining("one of embedded, rfc2136, zone-file");
+                .hasMessageContaining("one of embedded, rfc2136");
     }
 
     @Test

@@ -2,8 +2,6 @@ package org.haarbiter.master.dns;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -22,11 +20,8 @@ import org.haarbiter.dns.PublishOutcome;
 import org.haarbiter.dns.VerificationResult;
 import org.haarbiter.dns.memory.MemoryDns;
 import org.haarbiter.dns.memory.MemoryDns.Behavior;
-import org.haarbiter.dns.zonefile.ZoneFileProvider;
-import org.haarbiter.dns.zonefile.ZoneFileSettings;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
 
 class DnsPublisherTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
@@ -72,26 +67,6 @@ class DnsPublisherTest {
         publisher.takeOver(desired(1, "10.0.0.2"));
         await("updated", () -> isServed(1));
         assertThat(dns.addresses("rw.orders")).containsExactly("10.0.0.2");
-    }
-
-    @Test
-    void takeOverRunsPendingReload(@TempDir Path directory) {
-        Path file = directory.resolve("hosts");
-        Path reloaded = directory.resolve("reloaded");
-        try (ZoneFileProvider earlier = hostsFile(file, List.of("false"))) {
-            assertThat(earlier.publish(desired(1, "10.0.0.1"), TIMEOUT).result())
-                    .isEqualTo(PublishOutcome.Result.UNKNOWN);
-        }
-        ZoneFileProvider provider = hostsFile(file, List.of("touch", reloaded.toString()));
-        try (DnsPublisher next = new DnsPublisher(provider, TIMEOUT, 60_000, status -> {})) {
-            next.takeOver(desired(1, "10.0.0.1"));
-            await("reloaded", () -> Files.exists(reloaded));
-        }
-    }
-
-    private static ZoneFileProvider hostsFile(Path file, List<String> reloadCommand) {
-        return new ZoneFileProvider(new ZoneFileSettings(
-                "db.test", file, ZoneFileSettings.Format.HOSTS, null, reloadCommand, 10_000, List.of()));
     }
 
     @Test
@@ -163,18 +138,6 @@ class DnsPublisherTest {
             servers.second = VerificationResult.State.DIFFERS;
             await("pending with a wrong answer", () -> !isServed(two, "shop-0"));
             await("both servers respond", () -> two.serverProblems().isEmpty());
-        }
-    }
-
-    @Test
-    void zoneFileDoesNotStandInForItsServers(@TempDir Path directory) {
-        VerificationResult matches = new VerificationResult("a", VerificationResult.State.MATCHES, "");
-        VerificationResult silent = new VerificationResult("b", VerificationResult.State.UNREACHABLE, "no response");
-        try (ZoneFileProvider provider = hostsFile(directory.resolve("hosts"), List.of("true"))) {
-            assertThat(provider.isServed(List.of(matches))).isTrue();
-            assertThat(provider.isServed(List.of(matches, silent, matches))).isTrue();
-            assertThat(provider.isServed(List.of(matches, silent))).isFalse();
-            assertThat(provider.isServed(List.of(silent, matches))).isFalse();
         }
     }
 

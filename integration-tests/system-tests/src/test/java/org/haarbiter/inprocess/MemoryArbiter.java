@@ -140,7 +140,7 @@ final class MemoryArbiter implements AutoCloseable {
                         sentinelTlsLogin != null,
                         tls(name, "ip:127.78.0.1,uri:ha-arbiter://memory/master/" + name),
                         name.equals(plaintextMaster)),
-                new MasterSettings.LocalFiles(directory, null, List.of()),
+                directory,
                 initial,
                 LogSettings.DEFAULTS);
         CollectorRegistry registry = new CollectorRegistry();

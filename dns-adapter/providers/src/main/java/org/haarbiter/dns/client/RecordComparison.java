@@ -18,7 +18,7 @@ import org.xbill.DNS.TXTRecord;
 import org.xbill.DNS.Type;
 
 /**
- * The records of a group on one server, or in one file, compared with the desired records.
+ * The records of a group on one server, compared with the desired records.
  *
  * @param state the state shown to the operator
  * @param detail a message; empty if the records match

@@ -35,34 +35,8 @@ public final class DocumentedDnsServers extends DnsServers {
         return servers;
     }
 
-    /** BIND whose zone file includes another file, with a secondary. */
-    public static DocumentedDnsServers bindWithFile(Path directory, Path namesFile) throws IOException {
-        DocumentedDnsServers servers = new DocumentedDnsServers(directory);
-        String zone = codeBlocks("## Zone file or hosts file").get(0).replaceAll("(?m)^ +", "");
-        List<String> blocks = codeBlocks("## BIND");
-        servers.startOrCleanUp(() -> {
-            Files.writeString(
-                    servers.home("primary").resolve("db.example"),
-                    zone.replace("/var/lib/ha-arbiter/names/db.example", namesFile.toString())
-                            .replace("10.0.9.53", "127.0.0.1"));
-            // Disable dynamic updates, which would make BIND rewrite the file.
-            servers.startBind("primary", servers.primary(), blocks.get(0).replaceAll("update-policy [^\\n]*", ""));
-            servers.awaitZone(servers.primary());
-            String key = blocks.get(0).lines().findFirst().orElseThrow();
-            servers.startBind(
-                    "secondary", servers.secondary(), key + "\noptions { directory \".\"; };\n" + blocks.get(1));
-            servers.awaitZone(servers.secondary());
-        });
-        return servers;
-    }
-
     private void bind(String name, HostPort endpoint, String block) throws IOException {
-        prepareHome(name);
-        startBind(name, endpoint, block);
-    }
-
-    private void startBind(String name, HostPort endpoint, String block) throws IOException {
-        Path home = home(name);
+        Path home = prepareHome(name);
         String listen = "pid-file none; session-keyfile \"" + home + "/session.key\"; listen-on port " + endpoint.port()
                 + " { 127.0.0.1; }; listen-on-v6 { none; };";
         Path conf = home.resolve("named.conf");
