@@ -53,9 +53,6 @@ durability: lossless                # lossless | bounded | available; for newly 
 #   zone: db.example                # the only required key
 #   write-name: "{group}-rw"        # resolves to the primary
 #   read-name: "{group}-ro"         # resolves to the healthy replicas
-#   server:
-#     keys: [{key-file: copy-key.yaml}]   # each key authorizes zone transfers
-#     secondaries: [{address: "10.0.9.53:53", key: copy}]
 
 # dns:
 #   provider: rfc2136               # BIND, Knot, PowerDNS (docs/how-to/dns.md)

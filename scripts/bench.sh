@@ -28,7 +28,6 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
        scripts/bench.sh fleet [--groups N] [--masters 1|3] [--seconds N] [--runs N] [--watchers N] [--json] [FLEET OPTION]...
        scripts/bench.sh mass-failure [--groups N] [--fault join,upgrade,kills,site] [--masters 1|3] [FLEET OPTION]...
        scripts/bench.sh dns-conformance [--server embedded|BIND|Knot|PowerDNS] [--packets N] [--seed N]
-       scripts/bench.sh dns-propagation [--runs N] [--profile fast|normal|wan] [--json]
        scripts/bench.sh member [--runs N] [--shards 16,1000] [--beside CHECKOUT] [--throughput-only | --lookups-only | --idle-only] [--rounds N] [--seconds N] [--json]
        scripts/bench.sh migration [--members N] [--json]
        scripts/bench.sh simulate [--seeds N] [--from N] [--step N] [--seed N] [--groups N] | --minutes N [--offset M]
@@ -105,11 +104,8 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
              second, and fails the leader's site. Prints the outages. Exits with 1 after an unnecessary switch or overlapping leases.
              FLEET OPTIONs: --profile fast|normal|wan; --heartbeat-interval-millis N, if this machine cannot sustain the profile's rate.
   dns-conformance
-             Sends valid, malformed and random packets to the embedded DNS server, and transfers its zone to BIND and Knot. Prints
+             Sends valid, malformed and random packets to the embedded DNS server. Prints
              PASS or FAIL per check, and exits with 1 on any FAIL. --server sends the packets to another server.
-  dns-propagation
-             Commits N changes (default 200) to a zone that three masters serve. Prints how long each DNS server lags behind the
-             first: the masters' embedded servers, and a BIND secondary.
   member     Kills the primary under the member service (docs/member-service/design.md) N times (default 1; later runs are warm).
              Compares its clients' outage with that of plain clients, the cost of a binding and a read with a plain insert and select,
              and the latency with few and with many shards. It first measures the lookups, reads and bindings per second of service
@@ -294,12 +290,6 @@ case $command in
     "$home/scripts/install-servers.sh" bind knot powerdns >&2
     build
     run_java benchmarks org.haarbiter.bench.DnsConformance "$@"
-    ;;
-  dns-propagation)
-    need_build_tools
-    "$home/scripts/install-servers.sh" mariadb bind >&2
-    build
-    run_java benchmarks org.haarbiter.bench.DnsPropagationBench "$@"
     ;;
   member)
     need_build_tools

@@ -227,7 +227,7 @@ clean_up() {
 install_servers() {
   case ${selection[*]} in
     gate/*) scripts/install-servers.sh mysql mariadb redis bind ;;
-    'ci/system ci/unit ci/engines') scripts/install-servers.sh mysql mariadb redis bind knot prometheus systemd ;;
+    'ci/system ci/unit ci/engines') scripts/install-servers.sh mysql mariadb redis bind prometheus systemd ;;
     *) scripts/install-servers.sh ;;
   esac
   # A suite's network namespace reaches no package mirror.

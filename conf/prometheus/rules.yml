@@ -257,14 +257,6 @@ groups:
           summary: "A master serves stale records for {{ $labels.zone }}"
           description: "Its embedded DNS server is {{ $value }} log entries behind the other masters."
           runbook_url: '{{ range query "arbiter:runbook:info" }}{{ .Labels.url }}{{ end }}#the-embedded-dns-server-returns-servfail'
-      - alert: ArbiterDnsSecondaryBehind
-        expr: max by (zone, secondary) (ha_dns_secondary_behind) == 1
-        for: 1m
-        labels: {severity: warning}
-        annotations:
-          summary: "Secondary {{ $labels.secondary }} of {{ $labels.zone }} is out of date"
-          description: "It has not acknowledged the latest zone change, so it may serve stale records."
-          runbook_url: '{{ range query "arbiter:problem_codes:info" }}{{ .Labels.url }}{{ end }}#dns_pending'
       - alert: ArbiterDnsServfail
         expr: sum by (instance) (increase(ha_dns_responses_total{rcode="SERVFAIL"}[1m])) > 0
         labels: {severity: warning}

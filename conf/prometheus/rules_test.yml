@@ -784,28 +784,6 @@ tests:
       - eval_time: 4m
         alertname: ArbiterDnsMasterBehind
         exp_alerts: []
-  - name: ArbiterDnsSecondaryBehind fires
-    interval: 10s
-    input_series:
-      - *master
-      - {series: 'ha_dns_secondary_behind{zone="db.test", secondary="10.0.0.53:53", instance="m1"}', values: '1x30'}
-    alert_rule_test:
-      - eval_time: 4m
-        alertname: ArbiterDnsSecondaryBehind
-        exp_alerts:
-          - exp_labels: {zone: "db.test", secondary: "10.0.0.53:53", severity: "warning"}
-            exp_annotations:
-              summary: "Secondary 10.0.0.53:53 of db.test is out of date"
-              description: "It has not acknowledged the latest zone change, so it may serve stale records."
-              runbook_url: "http://m1:7301/docs/reference/problem-codes.md#dns_pending"
-  - name: ArbiterDnsSecondaryBehind is quiet
-    interval: 10s
-    input_series:
-      - {series: 'ha_dns_secondary_behind{zone="db.test", secondary="10.0.0.53:53", instance="m1"}', values: '0x30'}
-    alert_rule_test:
-      - eval_time: 4m
-        alertname: ArbiterDnsSecondaryBehind
-        exp_alerts: []
   - name: ArbiterDnsServfail fires
     interval: 10s
     input_series:

@@ -42,11 +42,6 @@ public abstract class DnsProviderContract {
     /** A counter that increases with every change to the zone. */
     protected abstract long changeCount();
 
-    /** Whether TTLs can be read back. */
-    protected boolean supportsTtls() {
-        return true;
-    }
-
     /** A group name that no other test uses. */
     protected String group() {
         return group;
@@ -202,13 +197,11 @@ public abstract class DnsProviderContract {
         assertDiffers(desired(1, "10.0.0.9", "10.0.0.2"), writeName(), "10.0.0.1 (must be 10.0.0.9)");
         assertDiffers(desired(1, "10.0.0.1"), readName(), "10.0.0.2 (must be none)");
         assertDiffers(desired(1, "10.0.0.1", "10.0.0.2", "fd00::9"), readName(), "fd00");
-        if (supportsTtls()) {
             assertDiffers(
                     new DesiredRecords(
                             group, 1, epochName(), List.of(new AddressName(writeName(), List.of("10.0.0.1"), 60))),
                     writeName(),
                     "TTL: 1 (must be 60)");
-        }
         assertDiffers(
                 new DesiredRecords(
                         "none", 1, "_ha-epoch.none", List.of(new AddressName("none", List.of("10.0.0.1"), 1))),

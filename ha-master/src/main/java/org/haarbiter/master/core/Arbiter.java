@@ -482,7 +482,7 @@ public final class Arbiter {
     /** The outcome that a command would have now. Has no side effects. */
     public CommandOutcome validate(AdminCommand command, long nowNanos, long timestampMillis) {
         if (command instanceof AdminCommand.RaiseSerial) {
-            // Secondaries would replace their newer records with those of the outdated log.
+            // The zone's newer records of endpoint groups would be replaced with those of the outdated log.
             for (GroupTracker tracker : trackers.all()) {
                 if (tracker.isLogUnconfirmed()) {
                     return CommandOutcome.rejected(

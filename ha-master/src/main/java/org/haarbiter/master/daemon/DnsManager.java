@@ -362,8 +362,7 @@ final class DnsManager implements AutoCloseable {
                 endpointsEpoch = Math.max(endpointsEpoch, entry.getValue());
             }
         }
-        // A secondary's serial is unknown until it fails to update, so always raise the embedded server's serial.
-        if (endpointsEpoch > 0 || (embedded() != null && group.isEmpty())) {
+        if (endpointsEpoch > 0) {
             commands.add(new AdminCommand.RaiseSerial(endpointsEpoch, actor, reason));
         }
         return commands;

@@ -8,7 +8,6 @@ import java.util.List;
 import java.util.function.Supplier;
 import org.haarbiter.dns.server.AuthoritativeServer;
 import org.haarbiter.dns.server.DnsServerMetrics;
-import org.haarbiter.dns.server.SecondaryState;
 import org.jspecify.annotations.Nullable;
 
 /** The Prometheus metrics of the embedded DNS server. */
@@ -45,29 +44,11 @@ final class DnsServerCollector extends Collector {
         unanswered.addMetric(List.of("overload"), (double) counts.dropped().overloadDropped());
         unanswered.addMetric(List.of("send-failure"), (double) counts.dropped().sendFailures());
         unanswered.addMetric(List.of("connections"), (double) counts.dropped().tcpRejected());
-        CounterMetricFamily transfers = new CounterMetricFamily(
-                "ha_dns_transfers",
-                "zone transfers: full, incremental, failed, denied, bad-signature",
-                List.of("kind"));
-        transfers.addMetric(List.of("full"), (double) counts.transfers().full());
-        transfers.addMetric(List.of("incremental"), (double) counts.transfers().incremental());
-        transfers.addMetric(List.of("failed"), (double) counts.transfers().failed());
-        transfers.addMetric(List.of("denied"), (double) counts.transfers().rejected());
-        transfers.addMetric(List.of("bad-signature"), (double) counts.badSignatures());
         GaugeMetricFamily serial = new GaugeMetricFamily(
                 "ha_dns_serial",
                 "the served zone serial, which is the index of the last log entry that changed the zone",
                 List.of("zone"));
         server.serials().forEach((zone, number) -> serial.addMetric(List.of(zone), (double) number));
-        GaugeMetricFamily secondaryBehind = new GaugeMetricFamily(
-                "ha_dns_secondary_behind",
-                "1 if a secondary has not acknowledged the latest change, otherwise 0",
-                List.of("zone", "secondary"));
-        for (SecondaryState secondary : server.secondaries()) {
-            secondaryBehind.addMetric(
-                    List.of(secondary.zone(), secondary.address().toString()),
-                    secondary.acknowledgedSerial() == secondary.desiredSerial() ? 0 : 1);
-        }
-        return new ArrayList<>(List.of(queries, responses, unanswered, transfers, serial, secondaryBehind));
+        return new ArrayList<>(List.of(queries, responses, unanswered, serial));
     }
 }

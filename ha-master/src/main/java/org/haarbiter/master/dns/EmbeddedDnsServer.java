@@ -28,7 +28,7 @@ import org.slf4j.LoggerFactory;
 /**
  * The embedded DNS server. It serves this master's applied state, with or without a leader. After a start it returns
  * SERVFAIL until this master has applied everything committed by then and the agents have confirmed that the log is
- * current. Otherwise it could replace newer records in caches and secondaries with stale ones.
+ * current. Otherwise it could replace newer records in caches with stale ones.
  *
  * <p>The zone is built on the decision thread. Ports are opened and closed on a thread of its own, which retries after a failure. They stay
  * open while only the zone's contents change.
@@ -252,7 +252,7 @@ public final class EmbeddedDnsServer implements AutoCloseable {
                 : zoneBuilder.problem(records, state);
     }
 
-    /** The DNS server itself, with its counters and the state of its secondaries; null unless it runs. Thread-safe. */
+    /** The DNS server itself, with its counters; null unless it runs. Thread-safe. */
     public @Nullable AuthoritativeServer server() {
         Running current = running;
         return current == null ? null : current.server();

@@ -5,7 +5,6 @@ import java.util.List;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
-import java.util.stream.Stream;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MasterAddresses;
 import org.haarbiter.common.model.NameSyntax;
@@ -130,15 +129,9 @@ public record EmbeddedDnsSettings(
         return new ZoneBuilder(zone, nameServers, planner, sitesByRegion);
     }
 
-    /** The address of every authoritative server: the masters and the secondaries. */
+    /** The address of every master's DNS server. */
     public List<HostPort> servers() {
-        return Stream.concat(
-                        masters.values().stream(),
-                        server.zones().values().stream()
-                                .flatMap(each -> each.secondaries().stream())
-                                .map(DnsServerSettings.Secondary::address))
-                .distinct()
-                .toList();
+        return masters.values().stream().distinct().toList();
     }
 
     @Override

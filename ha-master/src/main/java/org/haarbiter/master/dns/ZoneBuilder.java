@@ -35,15 +35,9 @@ import org.slf4j.LoggerFactory;
 public final class ZoneBuilder {
     private static final Logger LOG = LoggerFactory.getLogger(ZoneBuilder.class);
 
-    /** The SOA refresh: how soon a secondary that misses a NOTIFY polls for changes. */
+    // An SOA record must have these three intervals, although only secondary servers would use them.
     private static final int REFRESH_SECONDS = 60;
-
     private static final int RETRY_SECONDS = 10;
-
-    /**
-     * The SOA expire: how long a secondary keeps serving without any master. Stale database records are better than
-     * none.
-     */
     private static final int EXPIRE_SECONDS = 7 * 86_400;
 
     /** The negative caching TTL. */

@@ -141,7 +141,6 @@ class MasterSettingsTest {
     @Test
     void dnsProviderSamplesAreValid() throws IOException {
         writeSecret(directory.resolve("zone-key.yaml"), "user: arbiter\npassword: c2VjcmV0\n");
-        writeSecret(directory.resolve("copy-key.yaml"), "user: copy\npassword: c2VjcmV0\n");
         assertThat(dns(sample("rfc2136"))).isInstanceOf(Rfc2136Settings.class);
         assertThat(dns(sample("embedded"))).isInstanceOf(EmbeddedDnsSettings.class);
     }
@@ -242,7 +241,7 @@ class MasterSettingsTest {
                 "hooks: {before: /bin/true}",
                 "hooks: {after: ../../../../../../bin/true}",
                 "reports: {webhook: {url-file: /etc/hostname}}",
-                "dns: {zone: a, server: {keys: [{key-file: ../key}]}}")) {
+                "dns: {zone: a, server: {cookie-secret-file: ../key}}")) {
             assertThatThrownBy(() -> shared(yaml)).hasMessageContaining("(must be a file in " + directory + ")");
         }
     }
@@ -380,11 +379,10 @@ class MasterSettingsTest {
                           name-servers: {ns1: 10.0.1.11, ns2.example.: 10.0.9.53}
                           region-sites: {north: [a, b]}
                           server:
-                            secondaries: [{address: "10.0.9.53:53"}]
                             regions-file: regions
                         """).dns()).embedded());
         assertThat(embedded.zone()).isEqualTo("db.example.");
-        assertThat(embedded.servers()).containsExactly(new HostPort("10.0.1.11", 53), new HostPort("10.0.9.53", 53));
+        assertThat(embedded.servers()).containsExactly(new HostPort("10.0.1.11", 53));
         assertThat(embedded.nameServers()).containsEntry("ns1", List.of("10.0.1.11"));
         assertThat(embedded.sitesByRegion()).containsEntry("north", List.of("a", "b"));
     }

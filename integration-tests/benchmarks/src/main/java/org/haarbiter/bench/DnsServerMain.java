@@ -4,8 +4,6 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.Map;
-import java.util.TreeMap;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CountDownLatch;
 import org.haarbiter.common.model.HostPort;
@@ -45,8 +43,7 @@ final class DnsServerMain implements Callable<Integer> {
                 List.of(new HostPort("127.0.0.1", port)),
                 1,
                 "bench",
-                new TreeMap<>(Map.of(DnsTestZone.ZONE, DnsServerSettings.Zone.noTransfers())),
-                new TreeMap<>(),
+                List.of(DnsTestZone.ZONE),
                 // The limit is too high to be reached, but the rate limiter still counts every response.
                 new DnsServerSettings.RateLimit(1_000_000, 2, List.of()),
                 new DnsServerSettings.TcpLimits(1_000, 1_000, 10_000),

@@ -91,7 +91,7 @@ public final class FailoverBench implements Callable<Integer> {
     @Option(
             names = "--embedded-dns",
             description =
-                    "the embedded DNS server serves the zone, and clients query a BIND secondary (default: BIND receives"
+                    "the embedded DNS server serves the zone, and clients query the first master (default: BIND receives"
                             + " dynamic updates)")
     private boolean embeddedDns;
 

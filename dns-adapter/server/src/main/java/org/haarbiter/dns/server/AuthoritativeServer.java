@@ -1,5 +1,7 @@
 package org.haarbiter.dns.server;
 
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.Executors;
 import io.netty.bootstrap.Bootstrap;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.buffer.ByteBufAllocator;
@@ -28,9 +30,7 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.security.SecureRandom;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
@@ -74,22 +74,14 @@ public final class AuthoritativeServer implements AutoCloseable {
     private final @Nullable RegionsFile regionsFile;
     private final Cookies cookies;
     private final @Nullable ResponseRateLimiter rateLimiter;
-    private final Map<String, ZoneJournal> journals = new HashMap<>();
     private final boolean epoll;
     private final EventLoopGroup loops;
-    private final EventLoopGroup notifyLoop;
+    private final ScheduledExecutorService regionsReloader;
     private final ByteBufAllocator allocator;
-    private final NotifySender notifier;
-    private final TransferHandler transferHandler;
     private final SharedContext context = new SharedContext();
     private final List<Channel> channels = new ArrayList<>();
     private final ConnectionLimits tcpLimits;
     private volatile Catalog catalog;
-
-    /** Whether the server has started. This field and {@code ready} are guarded by {@code this}. */
-    private boolean started;
-
-    private boolean ready = true;
 
     /**
      * Creates the server without opening any socket.
@@ -117,9 +109,8 @@ public final class AuthoritativeServer implements AutoCloseable {
                 ? null
                 : new ResponseRateLimiter(rateLimit.responsesPerSecond(), rateLimit.slip());
         List<Catalog.Zone> zones = new ArrayList<>();
-        for (String zone : settings.zones().keySet()) {
+        for (String zone : settings.zones()) {
             zones.add(new Catalog.Zone(zone, null));
-            journals.put(zone, new ZoneJournal());
         }
         this.catalog = new Catalog(zones, RegionTable.EMPTY, "");
         this.loops = new MultiThreadIoEventLoopGroup(
@@ -128,10 +119,7 @@ public final class AuthoritativeServer implements AutoCloseable {
                 epoll ? EpollIoHandler.newFactory() : NioIoHandler.newFactory());
         // 1 MB chunks and one arena per thread: a batch and its responses need at most 200 KB.
         this.allocator = new PooledByteBufAllocator(true, 0, settings.threads(), 8_192, 7, 256, 64, true);
-        this.notifyLoop = new MultiThreadIoEventLoopGroup(
-                1, new DefaultThreadFactory("dns-notify", true), NioIoHandler.newFactory());
-        this.notifier = new NotifySender(settings, metrics, warnings, notifyLoop);
-        this.transferHandler = new TransferHandler(settings, metrics, warnings, context, context::newResponder);
+        this.regionsReloader = Executors.newSingleThreadScheduledExecutor(new DefaultThreadFactory("dns-regions", true));
     }
 
     private static byte[] cookieSecret(DnsServerSettings settings) {
@@ -154,17 +142,13 @@ public final class AuthoritativeServer implements AutoCloseable {
             if (regionsFile != null) {
                 RegionTable table = regionsFile.read();
                 setRegions(table);
-                notifyLoop.scheduleWithFixedDelay(
+                regionsReloader.scheduleWithFixedDelay(
                         this::checkRegions, REGIONS_CHECK_MILLIS, REGIONS_CHECK_MILLIS, TimeUnit.MILLISECONDS);
             }
-            List<InetAddress> localAddresses = new ArrayList<>();
             for (HostPort endpoint : settings.listen()) {
                 InetAddress address = HostNames.requireLocal(endpoint);
-                localAddresses.add(address);
                 listen(new InetSocketAddress(address, endpoint.port()));
             }
-            notifier.start(localAddresses);
-            markStarted();
         } catch (IOException e) {
             close();
             throw e;
@@ -259,29 +243,22 @@ public final class AuthoritativeServer implements AutoCloseable {
     }
 
     /**
-     * Starts serving these contents and notifies the secondaries, unless the served contents are at least as new.
+     * Starts serving these contents, unless the served contents are at least as new.
      *
      * @throws IllegalArgumentException if the zone or one of its regions is not configured
      */
     public synchronized ServeOutcome serve(ZoneContents contents) {
         Catalog.Zone zone = catalog.zone(contents.origin());
-        ZoneJournal journal = journals.get(contents.origin());
-        if (zone == null || journal == null) {
+        if (zone == null) {
             throw new IllegalArgumentException("zone: " + contents.origin() + " (must be one of "
-                    + settings.zones().keySet() + ")");
+                    + settings.zones() + ")");
         }
         ZoneSnapshot before = zone.snapshot;
         if (before != null && !ZoneContents.isNewer(contents.serial(), before.contents.serial())) {
             return staleOutcome(contents, before.contents);
         }
         ZoneSnapshot after = ZoneSnapshot.of(contents, regions, before);
-        if (before != null) {
-            journal.add(before.contents, contents);
-        }
         catalog = catalog.with(after);
-        if (started && ready) {
-            notifier.notifyChange(contents);
-        }
         return new ServeOutcome(ServeOutcome.Result.SERVED, "");
     }
 
@@ -306,30 +283,12 @@ public final class AuthoritativeServer implements AutoCloseable {
         if (message.isBlank()) {
             throw new IllegalArgumentException("message: blank (must give the reason)");
         }
-        ready = false;
         catalog = catalog.withNotReadyReason(message.substring(0, Math.min(MAX_MESSAGE_CHARS, message.length())));
     }
 
-    /**
-     * Resumes serving the latest contents. Notifies the secondaries, because their queries may have failed meanwhile.
-     */
+    /** Resumes serving the latest contents. */
     public synchronized void markCaughtUp() {
         catalog = catalog.withNotReadyReason("");
-        ready = true;
-        notifySecondaries();
-    }
-
-    private synchronized void notifySecondaries() {
-        for (Catalog.Zone zone : catalog.zones()) {
-            if (started && ready && zone.snapshot != null) {
-                notifier.notifyChange(zone.snapshot.contents);
-            }
-        }
-    }
-
-    private synchronized void markStarted() {
-        started = true;
-        notifySecondaries();
     }
 
     private synchronized void setRegions(RegionTable table) {
@@ -358,11 +317,6 @@ public final class AuthoritativeServer implements AutoCloseable {
         return serials;
     }
 
-    /** The known state of each secondary of each zone. */
-    public List<SecondaryState> secondaries() {
-        return notifier.states();
-    }
-
     /** The number of open TCP connections. */
     public int connections() {
         return tcpLimits.connections();
@@ -380,9 +334,8 @@ public final class AuthoritativeServer implements AutoCloseable {
             // Close the listeners first: a connection accepted during thread shutdown can keep the port bound.
             channel.close().awaitUninterruptibly();
         }
-        transferHandler.close();
         loops.shutdownGracefully(0, 2, TimeUnit.SECONDS).awaitUninterruptibly();
-        notifyLoop.shutdownGracefully(0, 2, TimeUnit.SECONDS).awaitUninterruptibly();
+        regionsReloader.shutdown();
     }
 
     /** State shared by all connections of one thread, which handles one connection at a time. */
@@ -395,7 +348,7 @@ public final class AuthoritativeServer implements AutoCloseable {
         }
     }
 
-    private final class SharedContext implements ServerContext, TransferHandler.ZoneSource {
+    private final class SharedContext implements ServerContext {
         final FastThreadLocal<ThreadState> threadStates = new FastThreadLocal<>() {
             @Override
             protected ThreadState initialValue() {
@@ -439,32 +392,8 @@ public final class AuthoritativeServer implements AutoCloseable {
         }
 
         @Override
-        public TransferHandler transferHandler() {
-            return transferHandler;
-        }
-
-        @Override
         public DnsServerSettings settings() {
             return settings;
-        }
-
-        @Override
-        public Catalog catalog() {
-            return catalog;
-        }
-
-        @Override
-        public ZoneJournal journal(String zone) {
-            ZoneJournal journal = journals.get(zone);
-            if (journal == null) {
-                throw new IllegalArgumentException("zone: " + zone + " (must be one of " + journals.keySet() + ")");
-            }
-            return journal;
-        }
-
-        @Override
-        public void recordTransfer(String zone, InetSocketAddress client, long serial) {
-            notifier.recordTransfer(zone, client, serial);
         }
     }
 }

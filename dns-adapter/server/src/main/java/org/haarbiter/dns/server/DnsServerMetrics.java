@@ -48,13 +48,6 @@ public final class DnsServerMetrics {
     final LongAdder overloadDropped = new LongAdder();
     final LongAdder sendFailures = new LongAdder();
     final LongAdder tcpRejected = new LongAdder();
-    final LongAdder fullTransfers = new LongAdder();
-    final LongAdder incrementalTransfers = new LongAdder();
-    final LongAdder failedTransfers = new LongAdder();
-    final LongAdder rejectedTransfers = new LongAdder();
-    final LongAdder badSignatures = new LongAdder();
-    final LongAdder notifiesSent = new LongAdder();
-    final LongAdder notifyFailures = new LongAdder();
     final LongAdder internalErrors = new LongAdder();
     private final LongAdder[] byRcode = new LongAdder[RCODES];
 
@@ -79,8 +72,6 @@ public final class DnsServerMetrics {
      * @param malformed queries answered with FORMERR, and TCP messages too long to be a query
      * @param truncated responses that did not fit into a packet, so that the client must retry over TCP
      * @param dropped queries and responses dropped because of a limit or an error
-     * @param transfers zone transfers and NOTIFY messages
-     * @param badSignatures queries with an unknown key, an invalid signature or a bad timestamp
      * @param internalErrors queries left unanswered because of an internal error
      */
     public record Snapshot(
@@ -91,8 +82,6 @@ public final class DnsServerMetrics {
             long malformed,
             long truncated,
             Dropped dropped,
-            Transfers transfers,
-            long badSignatures,
             long internalErrors) {
         /**
          * Queries and responses dropped because of a limit or an error.
@@ -105,19 +94,6 @@ public final class DnsServerMetrics {
          */
         public record Dropped(
                 long rateSlipped, long rateDropped, long overloadDropped, long sendFailures, long tcpRejected) {}
-
-        /**
-         * Zone transfers and the NOTIFY messages that trigger them.
-         *
-         * @param full full transfers sent
-         * @param incremental incremental transfers sent
-         * @param failed transfers that started but did not complete
-         * @param rejected transfers that were denied
-         * @param notifiesSent NOTIFY messages sent, including retries
-         * @param notifyFailures NOTIFY messages that a secondary rejected, or did not acknowledge after all retries
-         */
-        public record Transfers(
-                long full, long incremental, long failed, long rejected, long notifiesSent, long notifyFailures) {}
     }
 
     /** Reads all counters. */
@@ -142,14 +118,6 @@ public final class DnsServerMetrics {
                         overloadDropped.sum(),
                         sendFailures.sum(),
                         tcpRejected.sum()),
-                new Snapshot.Transfers(
-                        fullTransfers.sum(),
-                        incrementalTransfers.sum(),
-                        failedTransfers.sum(),
-                        rejectedTransfers.sum(),
-                        notifiesSent.sum(),
-                        notifyFailures.sum()),
-                badSignatures.sum(),
                 internalErrors.sum());
     }
 }

@@ -4,20 +4,14 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.HexFormat;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
-import java.util.Map;
-import java.util.SortedMap;
-import java.util.TreeMap;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.NameSyntax;
 import org.haarbiter.common.model.text.ErrorText;
-import org.haarbiter.common.settings.Credentials;
 import org.haarbiter.common.settings.OwnerOnlyFile;
 import org.haarbiter.common.settings.SettingsException;
 import org.haarbiter.common.settings.SettingsSection;
@@ -32,8 +26,7 @@ import org.xbill.DNS.Address;
  *     multihomed host could respond from a different address than the one queried
  * @param threads the number of query threads, 1 to 64
  * @param serverId the identity returned for NSID and {@code id.server}; empty for none
- * @param zones the served zones, by lower-case name with a trailing dot
- * @param keys the TSIG keys, by name
+ * @param zones the names of the served zones, in lower case with a trailing dot
  * @param rateLimit the UDP response rate limit
  * @param tcp the TCP connection limits
  * @param cookieSecret 16 bytes as 32 hexadecimal digits, identical on all servers that share an address; empty for a
@@ -46,8 +39,7 @@ public record DnsServerSettings(
         List<HostPort> listen,
         int threads,
         String serverId,
-        SortedMap<String, Zone> zones,
-        SortedMap<String, TsigKey> keys,
+        List<String> zones,
         RateLimit rateLimit,
         TcpLimits tcp,
         String cookieSecret,
@@ -63,39 +55,6 @@ public record DnsServerSettings(
 
     /** The networks that cover all addresses. */
     public static final List<Cidr> ALL_NETWORKS = List.of(Cidr.parse("0.0.0.0/0"), Cidr.parse("::/0"));
-
-    /**
-     * The settings of one zone.
-     *
-     * @param transferKeys the TSIG keys that authorize a zone transfer
-     * @param transferNetworks the networks whose clients may transfer the zone without a signature
-     * @param secondaries the servers that are notified of each change
-     */
-    public record Zone(List<String> transferKeys, List<Cidr> transferNetworks, List<Secondary> secondaries) {
-        public Zone {
-            transferKeys = transferKeys.stream().map(DnsNameSyntax::absolute).toList();
-            transferNetworks = List.copyOf(transferNetworks);
-            secondaries = List.copyOf(secondaries);
-        }
-
-        /** The settings of a zone that allows no transfers. */
-        public static Zone noTransfers() {
-            return new Zone(List.of(), List.of(), List.of());
-        }
-    }
-
-    /**
-     * A secondary server of the zone.
-     *
-     * @param address the IP address and port that NOTIFY messages are sent to
-     * @param key the name of the key that signs NOTIFY messages; empty for none
-     */
-    public record Secondary(HostPort address, String key) {
-        /** Normalizes the key name. */
-        public Secondary {
-            key = key.isEmpty() ? "" : DnsNameSyntax.absolute(key);
-        }
-    }
 
     /**
      * The UDP response rate limit.
@@ -123,8 +82,7 @@ public record DnsServerSettings(
      */
     public DnsServerSettings {
         listen = List.copyOf(listen);
-        zones = normalizeKeys(zones);
-        keys = normalizeKeys(keys);
+        zones = zones.stream().map(DnsNameSyntax::absolute).distinct().toList();
         regions = List.copyOf(regions);
         clientSubnetFrom = List.copyOf(clientSubnetFrom);
         List<ValidationError> errors = new ArrayList<>();
@@ -150,7 +108,7 @@ public record DnsServerSettings(
                     cookieSecret.length() + " characters",
                     "must be 32 hexadecimal digits; generate them with: openssl rand -hex 16"));
         }
-        checkZones(zones, keys, errors);
+        checkZones(zones, errors);
         checkRegions(regions, regionsFile, errors);
         if (!errors.isEmpty()) {
             throw new InvalidSettingsException(errors);
@@ -186,12 +144,6 @@ public record DnsServerSettings(
      */
     public record TcpLimits(int maxConnections, int maxConnectionsPerClient, int idleTimeoutMillis) {}
 
-    private static <V> SortedMap<String, V> normalizeKeys(Map<String, V> map) {
-        TreeMap<String, V> copy = new TreeMap<>();
-        map.forEach((name, value) -> copy.put(DnsNameSyntax.absolute(name), value));
-        return Collections.unmodifiableSortedMap(copy);
-    }
-
     private static void checkListen(List<HostPort> listen, List<ValidationError> errors) {
         if (listen.isEmpty() || listen.size() > 16) {
             errors.add(new ValidationError("listen", listen.size() + " addresses", "must be 1 to 16"));
@@ -213,12 +165,11 @@ public record DnsServerSettings(
         }
     }
 
-    private static void checkZones(
-            SortedMap<String, Zone> zones, SortedMap<String, TsigKey> keys, List<ValidationError> errors) {
+    private static void checkZones(List<String> zones, List<ValidationError> errors) {
         if (zones.isEmpty() || zones.size() > 64) {
             errors.add(new ValidationError("zones", Integer.toString(zones.size()), "must be 1 to 64"));
         }
-        zones.forEach((name, zone) -> {
+        for (String name : zones) {
             if (name.equals(".") || WireName.validate(name, false) != null) {
                 errors.add(
                         new ValidationError(
@@ -226,37 +177,7 @@ public record DnsServerSettings(
                                 "'" + name + "'",
                                 "must be a domain name of at most 255 bytes, with labels of 1 to 63 letters, digits, '-' or '_'"));
             }
-            for (String key : zone.transferKeys()) {
-                checkKey("transfer-keys", key, keys, errors);
             }
-            List<HostPort> seen = new ArrayList<>();
-            for (Secondary secondary : zone.secondaries()) {
-                String path = "secondaries " + secondary.address();
-                String host = secondary.address().host();
-                if (Address.toByteArray(host, Address.IPv4) == null
-                        && Address.toByteArray(host, Address.IPv6) == null) {
-                    errors.add(new ValidationError(path, host, "must be an IPv4 or IPv6 address"));
-                }
-                if (seen.contains(secondary.address())) {
-                    errors.add(new ValidationError(path, "listed twice", "must be listed once"));
-                }
-                seen.add(secondary.address());
-                if (!secondary.key().isEmpty()) {
-                    checkKey(path + " key", secondary.key(), keys, errors);
-                }
-            }
-        });
-    }
-
-    private static void checkKey(
-            String path, String key, SortedMap<String, TsigKey> keys, List<ValidationError> errors) {
-        if (!keys.containsKey(key)) {
-            errors.add(new ValidationError(
-                    path,
-                    key,
-                    "must be a key in 'keys': "
-                            + (keys.isEmpty() ? "there are none" : String.join(", ", keys.keySet()))));
-        }
     }
 
     private static void checkRegions(List<String> regions, @Nullable Path file, List<ValidationError> errors) {
@@ -286,16 +207,13 @@ public record DnsServerSettings(
         }
     }
 
-    /** Settings for these zones with the default limits and no transfers allowed. */
+    /** Settings for these zones with the default limits. */
     public static DnsServerSettings defaults(HostPort listen, List<String> zones) {
-        TreeMap<String, Zone> zoneSettings = new TreeMap<>();
-        zones.forEach(zone -> zoneSettings.put(zone, Zone.noTransfers()));
         return new DnsServerSettings(
                 List.of(listen),
                 1,
                 "",
-                zoneSettings,
-                new TreeMap<>(),
+                zones,
                 RateLimit.DEFAULTS,
                 new TcpLimits(1_000, 100, 10_000),
                 "",
@@ -310,8 +228,6 @@ public record DnsServerSettings(
      */
     public static DnsServerSettings read(
             SettingsSection section, String zone, List<HostPort> listen, String serverId, List<String> regions) {
-        Map<String, TsigKey> keys = keys(section);
-        SortedMap<String, Zone> zones = new TreeMap<>(Map.of(zone, zone(section, keys)));
         SettingsSection rateSection = section.section("rate-limit");
         boolean regional = section.has("regions-file");
         int maxConnections = section.intAt("max-connections", 1_000, 1, 100_000);
@@ -319,9 +235,7 @@ public record DnsServerSettings(
             return new DnsServerSettings(
                     listen,
                     section.intAt("threads", 1, 1, 64),
-                    serverId,
-                    zones,
-                    new TreeMap<>(keys),
+                    serverId, List.of(zone),
                     new RateLimit(
                             rateSection.intAt(
                                     "responses-per-second", RateLimit.DEFAULTS.responsesPerSecond(), 0, 1_000_000),
@@ -352,40 +266,6 @@ public record DnsServerSettings(
         } catch (IOException e) {
             return ErrorText.of(e);
         }
-    }
-
-    private static Map<String, TsigKey> keys(SettingsSection section) {
-        Map<String, TsigKey> keys = new LinkedHashMap<>();
-        for (SettingsSection key : section.sections("keys")) {
-            Path file = key.path("key-file");
-            String algorithm = key.string("algorithm", TsigKey.DEFAULT_ALGORITHM);
-            try {
-                Credentials credentials = Credentials.read(file);
-                TsigKey tsigKey = new TsigKey(credentials.user(), algorithm, credentials.password());
-                key.check(
-                        keys.put(tsigKey.name(), tsigKey) == null,
-                        "key-file",
-                        file,
-                        "must contain a key with a unique name");
-            } catch (SettingsException e) {
-                key.check(
-                        false,
-                        "key-file",
-                        file,
-                        "must contain 'user: KEY-NAME' and 'password: SECRET': " + e.getMessage());
-            } catch (IllegalArgumentException e) {
-                key.check(false, "key-file", file, String.valueOf(e.getMessage()));
-            }
-        }
-        return keys;
-    }
-
-    private static Zone zone(SettingsSection section, Map<String, TsigKey> keys) {
-        List<Secondary> secondaries = new ArrayList<>();
-        for (SettingsSection secondary : section.sections("secondaries")) {
-            secondaries.add(new Secondary(secondary.hostPort("address"), secondary.string("key", "")));
-        }
-        return new Zone(List.copyOf(keys.keySet()), networks(section, "transfer-networks", List.of()), secondaries);
     }
 
     private static List<Cidr> networks(SettingsSection section, String key, List<Cidr> fallback) {
@@ -425,10 +305,10 @@ public record DnsServerSettings(
         return cookieSecret.isEmpty() ? null : HexFormat.of().parseHex(cookieSecret.toLowerCase(Locale.ROOT));
     }
 
-    /** The settings as text, without the secrets. */
+    /** The settings as text, without the secret. */
     @Override
     public String toString() {
-        return "zones " + zones.keySet() + " at " + listen + ", keys " + keys.values() + ", " + rateLimit + ", regions "
+        return "zones " + zones + " at " + listen + ", " + rateLimit + ", regions "
                 + regions;
     }
 }

@@ -15,12 +15,7 @@ final class DnsWarningLog {
     /** The kinds of warning, each throttled separately. */
     enum Kind {
         MALFORMED,
-        DENIED_TRANSFER,
-        BAD_SIGNATURE,
-        FAILED_TRANSFER,
         SEND_FAILURE,
-        OVERLOAD,
-        NOTIFY,
         INTERNAL_ERROR
     }
 

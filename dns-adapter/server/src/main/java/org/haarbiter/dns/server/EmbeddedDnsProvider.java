@@ -14,7 +14,7 @@ import org.xbill.DNS.TextParseException;
 
 /**
  * The provider for a zone served by the embedded DNS server. Committing a log entry publishes the records, so there is
- * nothing to send. The read-back covers every server: the masters and their secondaries. Thread-safe.
+ * nothing to send. The read-back covers every master. Thread-safe.
  */
 public final class EmbeddedDnsProvider implements DnsProvider {
     private static final int EPOCH_TTL_SECONDS = 1;

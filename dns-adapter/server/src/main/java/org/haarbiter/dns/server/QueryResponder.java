@@ -24,9 +24,6 @@ final class QueryResponder {
     /** A result of {@link #respond}: the query gets no response. */
     static final int NO_RESPONSE = 0;
 
-    /** A result of {@link #respond}: the query is a transfer or is signed, and must go to {@code TransferHandler}. */
-    static final int SLOW_PATH = -1;
-
     private static final int EDNS_FIXED_BYTES = 11;
     private static final int OPTION_NSID = 3;
     private static final int OPTION_SUBNET = 8;
@@ -35,6 +32,7 @@ final class QueryResponder {
     private static final int OPTION_DEFAULT_ANSWER = ZoneReader.OPTION_DEFAULT_ANSWER;
     private static final int ERROR_NOT_READY = 14;
     private static final int ERROR_NOT_AUTHORITATIVE = 20;
+    private static final int ERROR_NOT_SUPPORTED = 21;
     private static final int NO_ERROR_INFO = -1;
 
     private static final int MAX_LABELS = 128;
@@ -146,7 +144,7 @@ final class QueryResponder {
      * @param response the output buffer: {@link #MAX_BYTES} bytes, or {@link #MAX_UDP_BYTES} for UDP
      * @param tcp whether the query arrived over TCP, where the UDP size limit does not apply and the source cannot be
      *     spoofed
-     * @return the length of the response, or {@link #NO_RESPONSE}, or {@link #SLOW_PATH}
+     * @return the length of the response, or {@link #NO_RESPONSE}
      */
     int respond(byte[] query, int queryBytes, long high, long low, boolean tcp, byte[] response) {
         if (queryBytes < WireFormat.HEADER_BYTES || query[2] < 0) {
@@ -163,36 +161,12 @@ final class QueryResponder {
         if (opcode != 0) {
             return finish(WireFormat.NOTIMP);
         }
-        return wellFormed && (signed || isTransfer()) ? SLOW_PATH : respond(wellFormed);
-    }
-
-    /**
-     * Responds to a slow-path query that has passed signature verification and the rate limit.
-     *
-     * @param reservedBytes the bytes of the response that are reserved for its signature
-     */
-    int respondVerified(
-            byte[] query, int queryBytes, long high, long low, boolean tcp, int reservedBytes, byte[] response) {
-        reset(query, queryBytes, high, low, response);
-        boolean wellFormed = parse();
-        limit = (tcp ? MAX_BYTES : udpPayloadBytes) - reservedBytes;
-        return respond(wellFormed);
-    }
-
-    private int respond(boolean wellFormed) {
         if (!wellFormed) {
             metrics.malformed.increment();
             return finish(WireFormat.FORMERR);
         }
         copyQuestion();
         return finish(edns && ednsVersion > 0 ? WireFormat.BADVERS : writeSections());
-    }
-
-    private boolean isTransfer() {
-        return (type == WireFormat.TYPE_AXFR || type == WireFormat.TYPE_IXFR)
-                && queryClass == WireFormat.CLASS_IN
-                && questionEnd > WireFormat.HEADER_BYTES
-                && ednsVersion == 0;
     }
 
     private void reset(byte[] query, int queryBytes, long high, long low, byte[] response) {
@@ -466,6 +440,9 @@ final class QueryResponder {
 
     /** Writes the sections between the question and the OPT record, and returns the RCODE. */
     private int writeSections() {
+        if (signed || type == WireFormat.TYPE_AXFR || type == WireFormat.TYPE_IXFR) {
+            return setError(WireFormat.REFUSED, ERROR_NOT_SUPPORTED, NO_TEXT);
+        }
         if (questionEnd == WireFormat.HEADER_BYTES) {
             return WireFormat.NOERROR; // cookie-only query
         }

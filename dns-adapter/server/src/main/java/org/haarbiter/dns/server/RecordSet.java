@@ -12,8 +12,7 @@ import java.util.TreeMap;
  *
  * @param type the type of all records
  * @param ttlSeconds how long resolvers may cache the records, 0 to 86400
- * @param defaultRecords the answer for secondaries, and for clients whose region is unknown or has no override; never
- *     empty
+ * @param defaultRecords the answer for clients whose region is unknown or has no override; never empty
  * @param byRegion the per-region overrides; no list is empty
  * @param weights by region, with {@link #DEFAULT_REGION} for the default answer: the relative frequency with which each
  *     record is listed first, 1 to {@value ZoneContents#MAX_WEIGHT}. Answers without an entry use equal weights

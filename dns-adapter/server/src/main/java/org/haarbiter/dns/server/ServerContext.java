@@ -15,8 +15,6 @@ interface ServerContext {
 
     DnsWarningLog warnings();
 
-    TransferHandler transferHandler();
-
     /** The response bytes buffered for slow readers, across all TCP connections. */
     AtomicLong unreadBytes();
 

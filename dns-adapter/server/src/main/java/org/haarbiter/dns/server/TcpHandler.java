@@ -1,7 +1,6 @@
 package org.haarbiter.dns.server;
 
 import io.netty.buffer.ByteBuf;
-import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.SimpleChannelInboundHandler;
 import io.netty.channel.WriteBufferWaterMark;
@@ -9,9 +8,7 @@ import io.netty.handler.codec.TooLongFrameException;
 import io.netty.util.concurrent.ScheduledFuture;
 import java.io.IOException;
 import java.net.InetSocketAddress;
-import java.util.Arrays;
 import java.util.concurrent.TimeUnit;
-import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.time.Ticker;
 import org.jspecify.annotations.Nullable;
 
@@ -21,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class TcpHandler extends SimpleChannelInboundHandler<ByteBuf> {
 
-    /** The maximum query size. Even a signed query with all options is shorter; a longer one closes the connection. */
+    /** The maximum query size. Even a query with all options is shorter; a longer one closes the connection. */
     static final int MAX_QUERY_BYTES = 4_096;
 
     /** Reading pauses while more response bytes than this are waiting for the kernel. */
@@ -32,8 +29,6 @@ final class TcpHandler extends SimpleChannelInboundHandler<ByteBuf> {
     /** Netty's memory overhead per queued response. */
     private static final int ANSWER_OVERHEAD_BYTES = 256;
 
-    private static final long SEND_TIMEOUT_SECONDS = 10;
-
     private final ServerContext server;
     private final Ticker ticker;
     private final QueryResponder responder;
@@ -41,7 +36,6 @@ final class TcpHandler extends SimpleChannelInboundHandler<ByteBuf> {
     private final byte[] query = new byte[MAX_QUERY_BYTES];
     private final byte[] response;
     private long lastActivityNanos;
-    private int inProgress;
     private long unreadBytes;
     private @Nullable ScheduledFuture<?> idleTimer;
 
@@ -78,8 +72,8 @@ final class TcpHandler extends SimpleChannelInboundHandler<ByteBuf> {
                         () -> {
                             long remainingMillis = server.settings().tcp().idleTimeoutMillis()
                                     - TimeUnit.NANOSECONDS.toMillis(ticker.nanos() - lastActivityNanos);
-                            if (remainingMillis > 0 || inProgress > 0) {
-                                closeWhenIdle(context, Math.max(1, remainingMillis));
+                            if (remainingMillis > 0) {
+                                closeWhenIdle(context, remainingMillis);
                             } else {
                                 context.close();
                             }
@@ -103,11 +97,8 @@ final class TcpHandler extends SimpleChannelInboundHandler<ByteBuf> {
         if (length > 0) {
             context.write(frame(context, response, length));
             countUnread(context, length);
-        } else if (length == QueryResponder.NO_RESPONSE) {
-            context.close(); // the peer is not a DNS client
         } else {
-            inProgress++;
-            server.transferHandler().submit(Arrays.copyOf(query, bytes), client, new Connection(context));
+            context.close(); // the peer is not a DNS client
         }
     }
 
@@ -144,53 +135,6 @@ final class TcpHandler extends SimpleChannelInboundHandler<ByteBuf> {
                 .directBuffer(2 + length, 2 + length)
                 .writeShort(length)
                 .writeBytes(bytes, 0, length);
-    }
-
-    /** Lets {@code TransferHandler} send responses on this connection. */
-    private final class Connection implements TransferHandler.Client {
-        private final ChannelHandlerContext context;
-
-        Connection(ChannelHandlerContext context) {
-            this.context = context;
-        }
-
-        @Override
-        public boolean tcp() {
-            return true;
-        }
-
-        @Override
-        public void send(byte[] message, int length) {
-            byte[] copy = Arrays.copyOf(message, length);
-            context.executor().execute(() -> {
-                if (context.channel().isActive()) {
-                    context.writeAndFlush(frame(context, copy, length));
-                    countUnread(context, length);
-                }
-            });
-        }
-
-        @Override
-        public void sendPart(byte[] message, int length) throws IOException {
-            ChannelFuture future = context.writeAndFlush(frame(context, message, length));
-            // Wait for buffer space, so that a client that does not read cannot make the server queue an entire zone.
-            if (!context.channel().isWritable()
-                    && !future.awaitUninterruptibly(SEND_TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
-                context.close();
-                throw new IOException(client + " read nothing for " + SEND_TIMEOUT_SECONDS + " s; closed");
-            }
-            if (future.isDone() && !future.isSuccess()) {
-                throw new IOException("cannot send to " + client + ": " + ErrorText.of(future.cause()), future.cause());
-            }
-        }
-
-        @Override
-        public void done() {
-            context.executor().execute(() -> {
-                inProgress--;
-                lastActivityNanos = ticker.nanos();
-            });
-        }
     }
 
     @Override

@@ -6,7 +6,6 @@ import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.socket.DatagramPacket;
 import java.io.IOException;
 import java.net.InetSocketAddress;
-import java.util.Arrays;
 import org.haarbiter.common.model.text.ErrorText;
 
 /** Handles UDP queries on one thread. Responses to a batch of datagrams are flushed together. */
@@ -52,27 +51,6 @@ final class UdpHandler extends ChannelInboundHandlerAdapter {
         int length = responder.respond(query, bytes, Cidr.high(address), Cidr.low(address), false, response);
         if (length > 0) {
             send(context, client, response, length);
-        } else if (length == QueryResponder.SLOW_PATH) {
-            server.transferHandler().submit(Arrays.copyOf(query, bytes), client, new TransferHandler.Client() {
-                @Override
-                public boolean tcp() {
-                    return false;
-                }
-
-                @Override
-                public void send(byte[] message, int bytes) {
-                    byte[] copy = Arrays.copyOf(message, bytes);
-                    context.executor().execute(() -> {
-                        UdpHandler.this.send(context, client, copy, copy.length);
-                        context.flush();
-                    });
-                }
-
-                @Override
-                public void done() {
-                    // no per-query state
-                }
-            });
         }
     }
 

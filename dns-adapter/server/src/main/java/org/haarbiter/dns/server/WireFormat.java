@@ -24,7 +24,6 @@ final class WireFormat {
     static final int NXDOMAIN = 3;
     static final int NOTIMP = 4;
     static final int REFUSED = 5;
-    static final int NOTAUTH = 9;
     static final int BADVERS = 16;
 
     private WireFormat() {}

@@ -1,5 +1,8 @@
 package org.haarbiter.dns.server;
 
+import java.net.InetSocketAddress;
+import java.nio.ByteBuffer;
+import org.xbill.DNS.TSIG;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -380,6 +383,58 @@ class AuthoritativeServerTest {
     }
 
     @Test
+    void refusesTransfersAndSignedQueries() throws IOException {
+        Message signed = DnsFixtures.newQuery("orders-rw.db.test.", Type.A);
+        TSIG key = new TSIG(TSIG.HMAC_SHA256, Name.fromConstantString("k1."), new byte[32]);
+        signed.addRecord(key.generate(signed, signed.toWire(), Rcode.NOERROR, null), Section.ADDITIONAL);
+        for (Message query : List.of(signed, DnsFixtures.newQuery(DnsFixtures.ZONE, Type.AXFR), DnsFixtures.newQuery(DnsFixtures.ZONE, Type.IXFR))) {
+            for (Message response : List.of(DnsFixtures.resolve(SERVER, query), new Message(DnsFixtures.queryTcp(SERVER, query.toWire())))) {
+                assertThat(response.getRcode()).isEqualTo(Rcode.REFUSED);
+                assertThat(answers(response)).isEmpty();
+            }
+        }
+    }
+
+    /** Each 33-byte query produces a 45 KB response. */
+    @Test
+    void unreadResponseLimitIsSharedByAllConnections() throws IOException {
+        List<RecordData> texts = new ArrayList<>();
+        for (int i = 0; i < 180; i++) {
+            texts.add(new RecordData.Text(i + "x".repeat(240)));
+        }
+        HostPort address = DnsFixtures.freeEndpoint();
+        byte[] query = DnsFixtures.newQuery("large.db.test.", Type.TXT).toWire();
+        ByteBuffer queries = ByteBuffer.allocate(400 * (2 + query.length));
+        while (queries.hasRemaining()) {
+            queries.putShort((short) query.length).put(query);
+        }
+        List<Socket> sockets = new ArrayList<>();
+        try (AuthoritativeServer dedicated = new AuthoritativeServer(DnsFixtures.settings(address), () -> new Staleness(0, 0))) {
+            dedicated.start();
+            dedicated.serve(DnsFixtures.zone(1).next(2).put("large", new RecordSet(RecordType.TXT, 1, texts)).build());
+            for (int i = 0; i < 30; i++) {
+                sockets.add(connectSlowReader(address));
+                sockets.get(i).getOutputStream().write(queries.array());
+            }
+            DnsFixtures.await(
+                    "one of them is closed", () -> dedicated.metrics().dropped().sendFailures() > 0);
+            assertThat(new Message(DnsFixtures.queryTcp(address, query)).getSection(Section.ANSWER))
+                    .hasSize(180);
+        } finally {
+            for (Socket socket : sockets) {
+                socket.close();
+            }
+        }
+    }
+
+    private static Socket connectSlowReader(HostPort address) throws IOException {
+        Socket socket = new Socket();
+        socket.setReceiveBufferSize(1_024);
+        socket.connect(new InetSocketAddress(address.host(), address.port()), 10_000);
+        return socket;
+    }
+
+    @Test
     void idleConnectionsAreClosed() throws IOException {
         HostPort address = DnsFixtures.freeEndpoint();
         DnsServerSettings defaults = DnsFixtures.settings(address);
@@ -388,7 +443,6 @@ class AuthoritativeServerTest {
                 defaults.threads(),
                 "",
                 defaults.zones(),
-                defaults.keys(),
                 defaults.rateLimit(),
                 // The connections must stay open until the third has been rejected, also on a busy machine.
                 new DnsServerSettings.TcpLimits(2, 2, 3_000),

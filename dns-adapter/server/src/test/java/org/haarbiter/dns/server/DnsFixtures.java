@@ -9,12 +9,10 @@ import java.net.DatagramSocket;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
-import java.net.SocketTimeoutException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.BooleanSupplier;
 import org.haarbiter.common.model.HostPort;
@@ -30,7 +28,6 @@ import org.xbill.DNS.Record;
 final class DnsFixtures {
 
     static final String ZONE = "db.test.";
-    static final String SECRET = "aGEtYXJiaXRlciB0ZXN0cyBvbmx5LCBubyByZWFsIGtleSE=";
     static final StartOfAuthority AUTHORITY = new StartOfAuthority("ns1", "hostmaster", 60, 5, 86_400, 1, 30);
     private static final int TIMEOUT_MILLIS = 10_000;
 
@@ -92,22 +89,18 @@ final class DnsFixtures {
 
     static DnsServerSettings settings(HostPort listen) {
         return settings(
-                listen, DnsServerSettings.Zone.noTransfers(), new DnsServerSettings.RateLimit(0, 0, List.of()), null);
+                listen, new DnsServerSettings.RateLimit(0, 0, List.of()), null);
     }
 
     static DnsServerSettings settings(
             HostPort listen,
-            DnsServerSettings.Zone zone,
             DnsServerSettings.RateLimit rateLimit,
             @Nullable Path regionsFile) {
         return new DnsServerSettings(
                 List.of(listen),
                 1,
                 "m1.test",
-                new TreeMap<>(Map.of(ZONE, zone, "other.test", DnsServerSettings.Zone.noTransfers())),
-                new TreeMap<>(Map.of(
-                        "k1", new TsigKey("k1", "hmac-sha256", SECRET),
-                        "k2", new TsigKey("k2", "hmac-sha512", SECRET))),
+                List.of(ZONE, "other.test"),
                 rateLimit,
                 new DnsServerSettings.TcpLimits(100, 20, 600_000),
                 "000102030405060708090a0b0c0d0e0f",
@@ -148,34 +141,10 @@ final class DnsFixtures {
                 socket.receive(packet);
                 byte[] response = Arrays.copyOf(packet.getData(), packet.getLength());
                 if (response.length > 1 && response[0] == marker[0] && response[1] == marker[1]) {
-                    if (found != null) {
-                        return found;
-                    }
-                    // Responses from the slow path arrive later.
-                    return query.length > 12 && needsSlowPath(query) ? receive(socket, packet) : null;
+                    return found;
                 }
                 found = response;
             }
-        }
-    }
-
-    private static byte @Nullable [] receive(DatagramSocket socket, DatagramPacket packet) throws IOException {
-        try {
-            socket.receive(packet);
-            return Arrays.copyOf(packet.getData(), packet.getLength());
-        } catch (SocketTimeoutException e) {
-            return null;
-        }
-    }
-
-    private static boolean needsSlowPath(byte[] query) {
-        try {
-            Message message = new Message(query);
-            Record question = message.getQuestion();
-            int type = question == null ? 0 : question.getType();
-            return message.getTSIG() != null || type == WireFormat.TYPE_AXFR || type == WireFormat.TYPE_IXFR;
-        } catch (IOException e) {
-            return false;
         }
     }
 

@@ -17,8 +17,8 @@ class DnsFuzzTest {
         Fuzz.run("dns", MalformedPacketsTest.queries(true), 1 << 20, packet -> {
             boolean tcp = packet.length % 2 == 0;
             int length = responder.respond(packet, packet.length, 0, Cidr.IPV4_LOW | 1, tcp, out);
-            if (length <= 0) {
-                return length == QueryResponder.SLOW_PATH ? "slow path" : "dropped";
+            if (length == QueryResponder.NO_RESPONSE) {
+                return "dropped";
             }
             byte[] response = Arrays.copyOf(out, length);
             try {

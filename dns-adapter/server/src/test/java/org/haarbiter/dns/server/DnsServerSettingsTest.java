@@ -8,8 +8,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
-import java.util.Map;
-import java.util.TreeMap;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.settings.SettingsException;
 import org.haarbiter.common.settings.SettingsReader;
@@ -53,19 +51,10 @@ class DnsServerSettingsTest {
 
     @Test
     void readsAllSettings() throws IOException {
-        writeSecret("key.yml", "user: K1\npassword: " + DnsFixtures.SECRET + "\n");
         writeSecret("cookie", "000102030405060708090A0b0c0d0e0f\n");
         DnsServerSettings settings = read("""
                 dns-server:
                   threads: 2
-                  keys:
-                    - key-file: key.yml
-                      algorithm: hmac-sha512
-                  transfer-networks: [10.0.0.0/8]
-                  secondaries:
-                    - address: 10.0.0.7:53
-                      key: k1
-                    - address: 10.0.0.8:53
                   rate-limit:
                     responses-per-second: 0
                     slip: 3
@@ -77,40 +66,21 @@ class DnsServerSettingsTest {
                   regions-file: regions.txt
                   client-subnet-from: [10.0.0.53]
                 """, "north", "south");
-        assertThat(settings.keys()).containsOnlyKeys("k1.");
-        DnsServerSettings.Zone zone = settings.zones().get("db.example.");
-        assertThat(zone)
-                .isEqualTo(new DnsServerSettings.Zone(
-                        List.of("k1."),
-                        List.of(Cidr.parse("10.0.0.0/8")),
-                        List.of(
-                                new DnsServerSettings.Secondary(new HostPort("10.0.0.7", 53), "k1."),
-                                new DnsServerSettings.Secondary(new HostPort("10.0.0.8", 53), ""))));
         assertThat(settings.rateLimit().exempt()).hasSize(2);
         assertThat(settings.regionsFile()).isEqualTo(directory.resolve("regions.txt"));
         assertThat(settings.clientSubnetFrom()).containsExactly(Cidr.parse("10.0.0.53/32"));
-        assertThat(settings.toString()).contains("k1. (hmac-sha512)").doesNotContain(DnsFixtures.SECRET, "0001020304");
-        assertThat(settings.keys().toString()).doesNotContain(DnsFixtures.SECRET);
+        assertThat(settings.toString()).doesNotContain("0001020304");
     }
 
     @Test
     void reportsAllErrorsAtOnce() throws IOException {
-        writeSecret("key.yml", "user: k1\npassword: not!base64\n");
-        Files.writeString(directory.resolve("open.yml"), "user: k2\npassword: AAAA\n");
-        Files.setPosixFilePermissions(directory.resolve("open.yml"), PosixFilePermissions.fromString("rw-r--r--"));
-        writeSecret("cookie", "short");
+        writeSecret("cookie", "not!hex");
         assertThatThrownBy(() -> read("""
                 dns-server:
                   threads: 0
-                  keys:
-                    - key-file: key.yml
-                    - key-file: open.yml
-                  transfer-networks: [10.0.0.1/8]
-                  secondaries:
-                    - address: ns.example:53
-                      key: k9
                   rate-limit:
                     slip: 101
+                    exempt: [10.0.0.1/8]
                   cookie-secret-file: cookie
                   regions-file: regions.txt
                   colour: red
@@ -118,18 +88,14 @@ class DnsServerSettingsTest {
                 .isInstanceOf(SettingsException.class)
                 .hasMessageContainingAll(
                         "threads: 0 (must be 1 to 64)",
-                        "secret: (not base64",
-                        "permissions rw-r--r--",
-                        "key: k9. (must be a key in 'keys': there are none)",
                         "10.0.0.1/8",
                         "must be the first address of the network",
-                        "secondaries ns.example:53",
                         "slip: 101 (must be 0 to 100)",
                         "cookie-secret-file",
                         "must contain exactly 32 hexadecimal digits",
                         "needs its regions in region-sites",
                         "colour: unknown")
-                .hasMessageNotContaining("not!base64");
+                .hasMessageNotContaining("not!hex");
     }
 
     @Test
@@ -138,8 +104,7 @@ class DnsServerSettingsTest {
                         List.of(),
                         1,
                         "x".repeat(65),
-                        new TreeMap<>(),
-                        new TreeMap<>(),
+                        List.of(),
                         new DnsServerSettings.RateLimit(-1, 0, List.of()),
                         new DnsServerSettings.TcpLimits(0, 5, 50),
                         "xyz",
@@ -160,11 +125,5 @@ class DnsServerSettingsTest {
                         "regions: 'a b'",
                         "regions-file: missing")
                 .hasMessageNotContaining("xyz");
-        assertThatThrownBy(() -> new TsigKey("a..b", "hmac-md5", "?"))
-                .hasMessageContainingAll("key name: 'a..b.'", "algorithm: hmac-md5", "secret: (not base64");
-        assertThat(new DnsServerSettings.Zone(List.of("K1"), List.of(), List.of()).transferKeys())
-                .containsExactly("k1.");
-        assertThat(Map.of("k", new TsigKey("k", "HMAC-SHA256", "AAAA")).toString())
-                .doesNotContain("AAAA");
     }
 }

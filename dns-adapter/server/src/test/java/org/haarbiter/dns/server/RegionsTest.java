@@ -51,7 +51,7 @@ class RegionsTest {
                 fd00:2::/32 south
                 """);
         DnsServerSettings settings = DnsFixtures.settings(
-                address, DnsServerSettings.Zone.noTransfers(), new DnsServerSettings.RateLimit(0, 0, List.of()), file);
+                address, new DnsServerSettings.RateLimit(0, 0, List.of()), file);
         server = new AuthoritativeServer(settings, () -> new Staleness(0, 0));
         server.start();
         server.serve(DnsFixtures.zone(1)
@@ -230,7 +230,6 @@ class RegionsTest {
         Files.writeString(file, "10.1.0.0/16\n");
         DnsServerSettings settings = DnsFixtures.settings(
                 DnsFixtures.freeEndpoint(),
-                DnsServerSettings.Zone.noTransfers(),
                 new DnsServerSettings.RateLimit(0, 0, List.of()),
                 file);
         try (AuthoritativeServer second = new AuthoritativeServer(settings, () -> new Staleness(0, 0))) {
@@ -244,15 +243,13 @@ class RegionsTest {
     void ignoresClientSubnetFromUntrustedResolver() throws IOException {
         DnsServerSettings base = DnsFixtures.settings(
                 DnsFixtures.freeEndpoint(),
-                DnsServerSettings.Zone.noTransfers(),
                 new DnsServerSettings.RateLimit(0, 0, List.of()),
                 file);
         DnsServerSettings restricted = new DnsServerSettings(
                 base.listen(),
                 1,
                 "",
-                new TreeMap<>(base.zones()),
-                new TreeMap<>(base.keys()),
+                base.zones(),
                 base.rateLimit(),
                 new DnsServerSettings.TcpLimits(10, 10, 1_000),
                 "",

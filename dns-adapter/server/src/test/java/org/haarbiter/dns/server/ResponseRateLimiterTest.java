@@ -71,7 +71,6 @@ class ResponseRateLimiterTest {
         HostPort address = DnsFixtures.freeEndpoint();
         DnsServerSettings settings = DnsFixtures.settings(
                 address,
-                DnsServerSettings.Zone.noTransfers(),
                 new DnsServerSettings.RateLimit(1, 1, List.of(Cidr.parse("192.0.2.0/24"))),
                 null);
         // The clock is frozen, so no tokens are refilled.

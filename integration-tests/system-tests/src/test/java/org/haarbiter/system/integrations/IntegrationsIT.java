@@ -11,7 +11,6 @@ import java.nio.file.Path;
 import java.sql.Connection;
 import java.sql.Statement;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.TreeMap;
@@ -44,7 +43,7 @@ import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
- * Tests embedded DNS (with a BIND secondary) and HAProxy against a MariaDB group during a
+ * Tests embedded DNS and HAProxy against a MariaDB group during a
  * failover and a quorum loss. The tests share the cluster and run in order.
  */
 @Tag("routing")
@@ -180,23 +179,22 @@ class IntegrationsIT {
     }
 
     /**
-     * Clients on this machine are in the south region. The BIND secondary and queries between masters get the default
-     * answer.
+     * Clients on this machine are in the south region. The masters verify the default answer.
      */
     @Test
     @Order(1)
     void readersAreSentToNearestSite() {
+        String primary = cluster.awaitSteady(TIMEOUT).address().host();
         await("the read name to resolve to the southern replica, or to all replicas if there is none", () -> {
-            List<String> defaultAnswer = sorted(DnsQuery.query(
-                    cluster.dns().server().address(), cluster.dns().readName(), "A"));
+            List<String> replicas = cluster.servers().group().servers().stream().map(server -> server.address().host()).filter(host -> !host.equals(primary)).sorted().toList();
             List<String> south = cluster.servers().group().servers().stream()
                     .filter(server -> cluster.servers().siteOf(server).equals("south"))
                     .map(server -> server.address().host())
-                    .filter(defaultAnswer::contains)
+                    .filter(replicas::contains)
                     .toList();
             List<String> localAnswer = sorted(DnsQuery.query(
                     cluster.dns().embeddedServers().get(0), cluster.dns().readName(), "A"));
-            return defaultAnswer.size() == MEMBERS - 1 && localAnswer.equals(south.isEmpty() ? defaultAnswer : south);
+            return localAnswer.equals(south.isEmpty() ? replicas : south);
         });
         awaitNoDifference(cluster);
     }
@@ -373,9 +371,7 @@ class IntegrationsIT {
     }
 
     private static void awaitOnAllServers(TestCluster cluster, String name, String type, String... values) {
-        List<HostPort> servers = new ArrayList<>(cluster.dns().embeddedServers());
-        servers.add(cluster.dns().server().address());
-        for (HostPort server : servers) {
+        for (HostPort server : cluster.dns().embeddedServers()) {
             await(
                     server + " returns " + List.of(values) + " for " + name,
                     () -> sorted(DnsQuery.query(server, name, type)).equals(List.of(values)));

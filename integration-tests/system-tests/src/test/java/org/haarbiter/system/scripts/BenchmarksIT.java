@@ -38,7 +38,6 @@ class BenchmarksIT {
                 "fleet --groups 1 --seconds 1 --runs 1",
                 "mass-failure --groups 40",
                 "dns-conformance --packets 100",
-                "dns-propagation --runs 1",
                 "simulate --seeds 1",
                 "fuzz --inputs 2000");
     }

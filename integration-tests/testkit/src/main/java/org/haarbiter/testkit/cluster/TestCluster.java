@@ -157,11 +157,9 @@ public final class TestCluster implements AutoCloseable {
         masters.configure(dns, disks);
         masters.processes().startAll();
         servers.startForArbiter(mysqlFactory, serverSettings);
-        if (spec.embeddedDns()) {
-            // As a secondary it transfers the zone from the masters, which are up by now.
-            dns.server().start();
+        if (!spec.embeddedDns()) {
+            dns.server().awaitReady(START_TIMEOUT);
         }
-        dns.server().awaitReady(START_TIMEOUT);
         disks.sync();
         agents.start(disks);
     }

@@ -21,7 +21,7 @@ import org.haarbiter.testkit.server.BaseSettings;
  * one
  * @param extraHosts additional hosts, named after the servers of groups that are added later; not used in the
  * one-machine layout
- * @param embeddedDns true if the masters serve the zone and BIND is their secondary; false if they send dynamic updates
+ * @param embeddedDns true if the masters serve the zone; false if they send dynamic updates
  * to BIND
  * @param memberSites the site of each server, one of {@link TestTopology#SITES}; if empty, the first half is in the north
  * @param productDefaults true to omit the arbiter's settings that make tests faster, such as no failover cooldown

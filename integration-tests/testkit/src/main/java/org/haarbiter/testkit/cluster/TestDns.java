@@ -12,7 +12,7 @@ import org.haarbiter.testkit.dns.BindServer;
 import org.haarbiter.testkit.dns.ZoneKey;
 import org.haarbiter.testkit.workload.WriteWorkload;
 
-/** The DNS of a {@link TestCluster}: a BIND server, which is the zone's primary or a secondary of the masters' embedded DNS servers. */
+/** The DNS of a {@link TestCluster}: a BIND server that receives dynamic updates, or the masters' embedded servers. */
 public final class TestDns {
     private static final int PORT = 15_353;
 
@@ -31,12 +31,10 @@ public final class TestDns {
         Path directory = spec.workDir().resolve("dns");
         HostPort address = new HostPort(topology.address(topology.dnsHostName(), "127.0.0.1"), PORT);
         Host host = topology.host(topology.dnsHostName());
-        this.server = spec.embeddedDns()
-                ? BindServer.secondary(directory, address, TestCluster.ZONE, key, embeddedServers(), host)
-                : BindServer.primary(directory, address, TestCluster.ZONE, key, List.of(), host);
+        this.server = BindServer.primary(directory, address, TestCluster.ZONE, key, host);
     }
 
-    /** The BIND server. */
+    /** The BIND server, which is not started if the masters serve the zone. */
     public BindServer server() {
         return server;
     }
@@ -60,7 +58,8 @@ public final class TestDns {
 
     /** The target for a client that knows only the write name. */
     public WriteWorkload.DnsName writeTarget() {
-        return new WriteWorkload.DnsName(server.address(), writeName(), TestServers.PORT);
+        HostPort nameServer = spec.embeddedDns() ? embeddedServers().get(0) : server.address();
+        return new WriteWorkload.DnsName(nameServer, writeName(), TestServers.PORT);
     }
 
     /** The provider's keys in the {@code dns} section of a master's configuration, not indented. */
@@ -79,10 +78,9 @@ public final class TestDns {
 
     /**
      * Clients on the loopback network, which tests and masters use, are in region {@code near} and prefer the south
-     * site. The secondary gets the default answers.
+     * site.
      */
     private String embeddedConfig() throws IOException {
-        HostPort secondary = server.address();
         Path regions = Files.writeString(
                 keyFile.resolveSibling("regions"), "127.0.0.0/8 near # this machine\n10.0.0.0/8 far\n");
         return """
@@ -91,16 +89,11 @@ public final class TestDns {
                 region-sites: {near: [south, north], far: [north, south]}
                 server:
                   regions-file: %s
-                  keys: [{key-file: %s}]
-                  secondaries: [{address: "%s", key: %s}]
                 """.formatted(
                 IntStream.rangeClosed(1, spec.masters())
                         .mapToObj(i -> "m" + i + ": [\"" + embeddedServers().get(i - 1) + "\"]")
                         .collect(Collectors.joining(", ")),
-                secondary.host(),
-                regions.toAbsolutePath(),
-                keyFile.toAbsolutePath(),
-                secondary,
-                key.name());
+                embeddedServers().get(0).host(),
+                regions.toAbsolutePath());
     }
 }

@@ -16,10 +16,7 @@ import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.ServerBinaries;
 import org.xbill.DNS.Name;
 
-/**
- * A real BIND server for one zone: either a primary that accepts signed updates, or a secondary. A primary notifies its
- * secondaries of each change immediately. Thread-safe.
- */
+/** A real BIND server for one zone, which accepts signed updates. Thread-safe. */
 public final class BindServer implements AutoCloseable {
 
     private static final Duration RESPONSE_TIMEOUT = Duration.ofMillis(200);
@@ -62,48 +59,20 @@ public final class BindServer implements AutoCloseable {
      * @param address an address of one of the host's interfaces, such as 127.0.0.1, because BIND listens on no other
      * @param zone the zone's name, such as {@code ha.test}
      * @param key the key that signs updates and transfers
-     * @param secondaries the servers that are notified of each change at once
      */
     public static BindServer primary(
-            Path directory, HostPort address, String zone, ZoneKey key, List<HostPort> secondaries, Host host) {
-        StringBuilder notifyList = new StringBuilder();
-        for (HostPort secondary : secondaries) {
-            notifyList
-                    .append(secondary.host())
-                    .append(" port ")
-                    .append(secondary.port())
-                    .append("; ");
-        }
+            Path directory, HostPort address, String zone, ZoneKey key, Host host) {
         String configuration = options(directory, address, key)
                 + "zone \"" + zone + "\" {\n"
                 + "  type primary; file \"zone.db\";\n"
                 + "  update-policy { grant \"" + key.name() + "\" zonesub ANY; };\n"
                 + "  allow-transfer { key \"" + key.name() + "\"; };\n"
-                + (secondaries.isEmpty() ? "  notify no;\n" : "  notify explicit; also-notify { " + notifyList + "};\n")
+                + "  notify no;\n"
                 + "};\n";
         // Use a short negative TTL, so that resolvers find a newly created name quickly.
         String zoneFile =
                 "$TTL 1\n" + "@ SOA ns1 hostmaster 1 60 5 86400 1\n" + "@ NS ns1\n" + "ns1 A " + address.host() + "\n";
         return new BindServer(directory, address, zone, host, configuration, zoneFile);
-    }
-
-    /** Creates a secondary server that fetches the zone from any of the given primaries. */
-    public static BindServer secondary(
-            Path directory, HostPort address, String zone, ZoneKey key, List<HostPort> primaries, Host host) {
-        StringBuilder sources = new StringBuilder();
-        for (HostPort primary : primaries) {
-            sources.append(primary.host()).append(" port ").append(primary.port());
-            sources.append(" key \"").append(key.name()).append("\"; ");
-        }
-        String configuration = options(directory, address, key)
-                + "zone \"" + zone + "\" {\n"
-                + "  type secondary; file \"zone.db\";\n"
-                + "  primaries { " + sources + "};\n"
-                + "  allow-notify { 127.0.0.0/8; };\n"
-                + "  allow-transfer { key \"" + key.name() + "\"; };\n"
-                + "  notify no;\n"
-                + "};\n";
-        return new BindServer(directory, address, zone, host, configuration, "");
     }
 
     private static String options(Path directory, HostPort address, ZoneKey key) {
@@ -113,8 +82,7 @@ public final class BindServer implements AutoCloseable {
                 + "  listen-on port " + address.port() + " { " + address.host() + "; };\n"
                 + "  listen-on-v6 { none; };\n"
                 + "  pid-file \"named.pid\"; session-keyfile \"session.key\";\n"
-                + "  recursion no; dnssec-validation no; notify-delay 0;\n"
-                + "  notify-rate 1000; startup-notify-rate 1000; serial-query-rate 1000;\n"
+                + "  recursion no; dnssec-validation no;\n"
                 + "  allow-query { any; };\n"
                 + "};\n"
                 + "controls { };\n";
@@ -144,7 +112,7 @@ public final class BindServer implements AutoCloseable {
     public void start(String... records) throws IOException {
         Files.createDirectories(directory);
         Files.writeString(directory.resolve("named.conf"), configuration, StandardCharsets.UTF_8);
-        if (!zoneFile.isEmpty() && !Files.exists(directory.resolve("zone.db"))) {
+        if (!Files.exists(directory.resolve("zone.db"))) {
             Files.writeString(
                     directory.resolve("zone.db"), zoneFile + String.join("\n", records) + "\n", StandardCharsets.UTF_8);
         }
