@@ -9,14 +9,12 @@ import org.haarbiter.common.settings.Timing;
  * @param probeTimeoutMillis the server counts as hung after this time without a response; at least 100 ms
  * @param busyTimeoutMillis the same for a server that is using CPU time meanwhile, or may be waiting by design; at least 100 ms
  * @param diskTimeoutMillis the disk counts as hung when a 4 KiB write, or a response of a server that waits for it, takes this long; at least 100 ms
- * @param processPollIntervalMillis how often the process is checked, 1 to 1000 ms
  * @param probeIntervalMillis the longest regular time between two probes of a writable SQL primary
  */
 public record ServerTimeouts(
         int probeTimeoutMillis,
         int busyTimeoutMillis,
         int diskTimeoutMillis,
-        int processPollIntervalMillis,
         int probeIntervalMillis) {
     /** A script or KEYS command that runs for a few seconds should not trigger a failover. */
     private static final int DEFAULT_BUSY_TIMEOUT_MILLIS = 10_000;
@@ -26,7 +24,6 @@ public record ServerTimeouts(
         requireAtLeast("probe-timeout-millis", probeTimeoutMillis, 100);
         requireAtLeast("busy-timeout-millis", busyTimeoutMillis, 100);
         requireAtLeast("disk-timeout-millis", diskTimeoutMillis, 100);
-        requireAtLeast("process-poll-interval-millis", processPollIntervalMillis, 1);
     }
 
     /** Reads {@code busy-timeout-millis} and {@code disk-timeout-millis}. The other values come from {@code timing}. */
@@ -40,7 +37,6 @@ public record ServerTimeouts(
                         100,
                         600_000),
                 section.intAt("disk-timeout-millis", 4 * probeTimeout, 100, 600_000),
-                timing.processPollIntervalMillis(),
                 timing.primaryProbeIntervalMillis());
     }
 

@@ -37,14 +37,13 @@ public final class ExitHandler implements AutoCloseable {
      * Creates a handler that watches nothing until {@link #watch} is called.
      *
      * @param address the server's address, for messages
-     * @param processPollIntervalMillis how often to poll the process without an event, 1 to 1000 ms
      * @param connectionReset resets the connections at that address; the caller still owns it
      */
-    public ExitHandler(HostPort address, int processPollIntervalMillis, ConnectionReset connectionReset) {
+    public ExitHandler(HostPort address, ConnectionReset connectionReset) {
         this.address = address;
         this.connectionReset = connectionReset;
         this.resetThread = DaemonThreads.create("connection-reset", this::runResetLoop);
-        this.processWatch = new ProcessWatch(processPollIntervalMillis, this::handleExit);
+        this.processWatch = new ProcessWatch(this::handleExit);
         resetThread.start();
     }
 

@@ -37,25 +37,17 @@ public final class ProcessWatch implements AutoCloseable {
      */
     private static final int POLLS_AFTER_EVENT = 3;
 
-    private final int processPollIntervalMillis;
+    /** The interval of those polls. The kernel shows an exit in {@code /proc} within a millisecond. */
+    private static final int AFTER_EVENT_POLL_MILLIS = 2;
+
     private final ExitListener listener;
     private final Thread thread;
     private volatile @Nullable ServerProcess watched;
     private volatile boolean closed;
     private @Nullable ServerProcess lastNotified;
 
-    /**
-     * Starts the watcher thread, with no process yet.
-     *
-     * @param processPollIntervalMillis the poll interval, 1 to 1000 ms. It always applies if the kernel does not report
-     *     thread exits, and otherwise for a few polls after such an event
-     */
-    public ProcessWatch(int processPollIntervalMillis, ExitListener listener) {
-        if (processPollIntervalMillis < 1 || processPollIntervalMillis > 1000) {
-            throw new IllegalArgumentException(
-                    "process-poll-interval-millis: " + processPollIntervalMillis + " (must be 1 to 1000)");
-        }
-        this.processPollIntervalMillis = processPollIntervalMillis;
+    /** Starts the watcher thread, with no process yet. */
+    public ProcessWatch(ExitListener listener) {
         this.listener = listener;
         this.thread = DaemonThreads.create("process-watch", this::run);
         thread.start();
@@ -101,7 +93,7 @@ public final class ProcessWatch implements AutoCloseable {
                     LockSupport.park(this);
                 } else {
                     String exitReason = events == null || fastPolls > 0
-                            ? process.awaitExit(events == null ? noEventsPollMillis() : processPollIntervalMillis, -1)
+                            ? process.awaitExit(events == null ? NO_EVENTS_POLL_MILLIS : AFTER_EVENT_POLL_MILLIS, -1)
                             : process.awaitExit(FALLBACK_POLL_MILLIS, events.fd());
                     if (exitReason != null) {
                         notifyExit(process);
@@ -134,12 +126,8 @@ public final class ProcessWatch implements AutoCloseable {
                 "kernel process events are unavailable: {}. Polling the server process every {} ms instead,"
                         + " which uses some CPU time and delays exit detection by up to that interval",
                 reason,
-                noEventsPollMillis());
+                NO_EVENTS_POLL_MILLIS);
         return null;
-    }
-
-    private int noEventsPollMillis() {
-        return Math.max(processPollIntervalMillis, NO_EVENTS_POLL_MILLIS);
     }
 
     private void notifyExit(ServerProcess process) {

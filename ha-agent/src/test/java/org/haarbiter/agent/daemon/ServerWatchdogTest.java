@@ -249,7 +249,7 @@ class ServerWatchdogTest {
                 .isEqualTo(1_000);
         assertThat(kind(Timing.Profile.NORMAL.timing())).isEqualTo(WatchdogStatus.Kind.IN_TIME);
         assertThat(kind(Timing.Profile.WAN.timing())).isEqualTo(WatchdogStatus.Kind.IN_TIME);
-        assertThat(kind(new Timing(250, 1500, 1800, 500, 10, 250, 1500, 2, 1000, 1800, 250)))
+        assertThat(kind(new Timing(250, 1500, 1800, 500, 10, 250, 1500, 1000, 1800, 250)))
                 .isEqualTo(WatchdogStatus.Kind.IN_TIME);
         assertThat(kind(Timing.Profile.FAST.timing())).isEqualTo(WatchdogStatus.Kind.LATE);
     }

@@ -124,7 +124,6 @@ class StopHookTest {
                                 "ha-checkpoint",
                                 5_000,
                                 5_000,
-                                10,
                                 false)
                         .open()) {
             Duration probeTimeout = TIMEOUT.dividedBy(8);

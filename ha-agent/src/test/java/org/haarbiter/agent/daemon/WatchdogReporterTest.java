@@ -43,7 +43,7 @@ class WatchdogReporterTest {
         assertThat(message(250, null, fast))
                 .startsWith("protected too late: ")
                 .contains("within 1250 ms", "100 ms exceeds the lease of 1000 ms. Lower WatchdogSec");
-        assertThat(message(500, null, new Timing(250, 1500, 4000, 1800, 10, 250, 1500, 2, 1000, 4000, 250)))
+        assertThat(message(500, null, new Timing(250, 1500, 4000, 1800, 10, 250, 1500, 1000, 4000, 250)))
                 .endsWith("within 1500 ms (watchdog 500, hook 1000), which is within fence-budget-millis");
         assertThat(message(1_000, "its unit has no hook", NORMAL))
                 .isEqualTo("not protected against an agent exit: its unit has no hook");

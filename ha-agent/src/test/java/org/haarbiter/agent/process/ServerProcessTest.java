@@ -38,7 +38,7 @@ class ServerProcessTest {
     void watchReportsKilledProcessOnce() throws Exception {
         Process child = new ProcessBuilder("sleep", "600").start();
         BlockingQueue<String> exits = new ArrayBlockingQueue<>(10);
-        try (ProcessWatch watch = new ProcessWatch(2, (instance, reason) -> exits.add(instance + ": " + reason))) {
+        try (ProcessWatch watch = new ProcessWatch((instance, reason) -> exits.add(instance + ": " + reason))) {
             ServerProcess process = ServerProcess.of((int) child.pid());
             watch.watch(process);
             watch.recheck();
@@ -235,7 +235,7 @@ class ServerProcessTest {
             HostPort address = new HostPort(
                     "127.66.1.4", Integer.parseInt(child.inputReader().readLine()));
             try (ConnectionReset reset = new ConnectionReset(address);
-                    ExitHandler watch = new ExitHandler(address, 1, reset)) {
+                    ExitHandler watch = new ExitHandler(address, reset)) {
                 Assumptions.assumeTrue(reset.unavailable() == null, "needs SOCK_DESTROY: " + reset.unavailable());
                 watch.watch(ServerProcess.of((int) child.pid()));
                 try (Socket client = new Socket(address.host(), address.port())) {
@@ -260,7 +260,7 @@ class ServerProcessTest {
         }
         HostPort address = new HostPort("127.66.1.3", port);
         try (ConnectionReset reset = new ConnectionReset(address);
-                ExitHandler watch = new ExitHandler(address, 1, reset)) {
+                ExitHandler watch = new ExitHandler(address, reset)) {
             Assumptions.assumeTrue(reset.unavailable() == null, "needs SOCK_DESTROY: " + reset.unavailable());
             Process child = startPython("import socket,time\ns=socket.create_server(('127.66.1.3'," + port
                     + "))\nprint('up',flush=True)\ntime.sleep(600)");
@@ -362,7 +362,7 @@ class ServerProcessTest {
         Process child = startPython(script);
         BlockingQueue<Long> exits = new ArrayBlockingQueue<>(10);
         try (BufferedReader output = child.inputReader();
-                ProcessWatch watch = new ProcessWatch(1, (instance, reason) -> exits.add(System.nanoTime()))) {
+                ProcessWatch watch = new ProcessWatch((instance, reason) -> exits.add(System.nanoTime()))) {
             assertThat(output.readLine()).isEqualTo("up");
             ServerProcess process = ServerProcess.of((int) child.pid());
             watch.watch(process);

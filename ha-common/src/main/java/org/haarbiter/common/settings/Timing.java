@@ -11,7 +11,6 @@ package org.haarbiter.common.settings;
  *     expiry is extended accordingly
  * @param replicaWaitMillis once enough replicas are sealed, the leader waits this long for the remaining reachable ones
  * @param probeTimeoutMillis a server that has not responded for this long is considered hung
- * @param processPollIntervalMillis how often the agent polls the state of the server process
  * @param electionTimeoutMillis the masters start an election after this long without a leader
  * @param minLeaseMillis the lease of a primary that a failover must wait for, unless its agent needs the full lease
  * @param suspicionTimeoutMillis a primary is suspected after this long if its host responds to nothing; 0 leaves that to the
@@ -25,7 +24,6 @@ public record Timing(
         int maxClockDriftPerMille,
         int replicaWaitMillis,
         int probeTimeoutMillis,
-        int processPollIntervalMillis,
         int electionTimeoutMillis,
         int minLeaseMillis,
         int suspicionTimeoutMillis) {
@@ -45,9 +43,9 @@ public record Timing(
         /** The profile's values. */
         public Timing timing() {
             return switch (this) {
-                case FAST -> new Timing(100, 500, 1000, 200, 10, 100, 500, 1, 500, 1000, 250);
-                case NORMAL -> new Timing(250, 1500, 3000, 500, 10, 250, 1500, 2, 1000, 2250, 250);
-                case WAN -> new Timing(1000, 6000, 10_000, 1000, 10, 1000, 6000, 5, 3000, 6000, 1000);
+                case FAST -> new Timing(100, 500, 1000, 200, 10, 100, 500, 500, 1000, 250);
+                case NORMAL -> new Timing(250, 1500, 3000, 500, 10, 250, 1500, 1000, 2250, 250);
+                case WAN -> new Timing(1000, 6000, 10_000, 1000, 10, 1000, 6000, 3000, 6000, 1000);
             };
         }
     }
@@ -73,7 +71,6 @@ public record Timing(
                 section.intAt("max-clock-drift-per-mille", base.maxClockDriftPerMille, 0, 500),
                 section.intAt("replica-wait-millis", base.replicaWaitMillis, 0, 60_000),
                 section.intAt("probe-timeout-millis", base.probeTimeoutMillis, 50, 600_000),
-                section.intAt("process-poll-interval-millis", base.processPollIntervalMillis, 1, 1000),
                 section.intAt("election-timeout-millis", base.electionTimeoutMillis, 100, 60_000),
                 section.intAt("min-lease-millis", minLease, 40, 600_000),
                 section.intAt("suspicion-timeout-millis", base.suspicionTimeoutMillis, 0, 600_000));
@@ -107,7 +104,6 @@ public record Timing(
                 maxClockDriftPerMille,
                 replicaWaitMillis,
                 probeTimeoutMillis,
-                processPollIntervalMillis,
                 electionTimeoutMillis,
                 leaseMillis,
                 suspicionTimeoutMillis);
@@ -122,13 +118,6 @@ public record Timing(
                 "heartbeat-interval-millis",
                 heartbeatIntervalMillis);
         atLeast(section, "lease-millis", leaseMillis, 4, "heartbeat-interval-millis", heartbeatIntervalMillis);
-        atLeast(
-                section,
-                "probe-timeout-millis",
-                probeTimeoutMillis,
-                2,
-                "process-poll-interval-millis",
-                processPollIntervalMillis);
         section.check(
                 2 * fenceBudgetMillis < leaseMillis,
                 "fence-budget-millis",

@@ -10,10 +10,10 @@ import org.junit.jupiter.params.provider.EnumSource;
 class TimingTest {
     @Test
     void profilesMatchDocumentation() {
-        assertThat(read("profile: fast")).isEqualTo(new Timing(100, 500, 1000, 200, 10, 100, 500, 1, 500, 1000, 250));
-        assertThat(read("")).isEqualTo(new Timing(250, 1500, 3000, 500, 10, 250, 1500, 2, 1000, 2250, 250));
+        assertThat(read("profile: fast")).isEqualTo(new Timing(100, 500, 1000, 200, 10, 100, 500, 500, 1000, 250));
+        assertThat(read("")).isEqualTo(new Timing(250, 1500, 3000, 500, 10, 250, 1500, 1000, 2250, 250));
         assertThat(read("profile: wan"))
-                .isEqualTo(new Timing(1000, 6000, 10_000, 1000, 10, 1000, 6000, 5, 3000, 6000, 1000));
+                .isEqualTo(new Timing(1000, 6000, 10_000, 1000, 10, 1000, 6000, 3000, 6000, 1000));
     }
 
     @ParameterizedTest
@@ -26,7 +26,7 @@ class TimingTest {
     @Test
     void singleValuesOverrideTheProfile() {
         assertThat(read("profile: fast\nheartbeat-timeout-millis: 600\nmax-clock-drift-per-mille: 20"))
-                .isEqualTo(new Timing(100, 600, 1000, 200, 20, 100, 500, 1, 500, 1000, 250));
+                .isEqualTo(new Timing(100, 600, 1000, 200, 20, 100, 500, 500, 1000, 250));
     }
 
     @Test

@@ -37,7 +37,7 @@ import org.junit.jupiter.api.io.TempDir;
 class FloodTest {
     private static final int LEASE_MILLIS = 6_000;
     private static final Timing TIMING =
-            new Timing(100, 2_000, LEASE_MILLIS, 500, 10, 250, 1_500, 2, 1_000, LEASE_MILLIS, 250);
+            new Timing(100, 2_000, LEASE_MILLIS, 500, 10, 250, 1_500, 1_000, LEASE_MILLIS, 250);
     /** Longer than a lease, so that a lease that is not renewed expires. */
     private static final long FLOOD_NANOS = TimeUnit.SECONDS.toNanos(8);
 

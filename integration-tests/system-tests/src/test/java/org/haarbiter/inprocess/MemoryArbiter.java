@@ -56,7 +56,7 @@ final class MemoryArbiter implements AutoCloseable {
     static final String GROUP = "orders";
 
     /** Long timeouts for a busy machine, for tests of behaviour rather than speed. */
-    static final Timing RELAXED_TIMING = new Timing(100, 2_000, 10_000, 500, 10, 250, 1_500, 2, 1_000, 10_000, 250);
+    static final Timing RELAXED_TIMING = new Timing(100, 2_000, 10_000, 500, 10, 250, 1_500, 1_000, 10_000, 250);
 
     private static final long TIMEOUT_MILLIS = 60_000;
 

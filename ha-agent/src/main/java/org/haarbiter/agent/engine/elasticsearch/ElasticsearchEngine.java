@@ -50,7 +50,7 @@ public final class ElasticsearchEngine implements Engine {
     public ElasticsearchEngine(ElasticsearchSettings settings) {
         JsonHttpClient client = new JsonHttpClient(settings.user(), settings.password(), settings.ca());
         this.connectionReset = new ConnectionReset(settings.address());
-        this.exitHandler = new ExitHandler(settings.address(), settings.processPollIntervalMillis(), connectionReset);
+        this.exitHandler = new ExitHandler(settings.address(), connectionReset);
         this.housekeeper = new ElasticsearchHousekeeper(settings, client);
         this.probe = new ElasticsearchProbe(settings, client, exitHandler, housekeeper);
         this.operations = new ElasticsearchOperations(settings, client, probe, housekeeper, exitHandler);

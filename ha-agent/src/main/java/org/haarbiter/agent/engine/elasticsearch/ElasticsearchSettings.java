@@ -26,7 +26,6 @@ import org.jspecify.annotations.Nullable;
  * @param checkpointIndex the index in which the stream's consumer records its position, one document per partition
  * @param probeTimeoutMillis the node counts as hung after this time without a response; at least 100 ms
  * @param electionTimeoutMillis the cluster counts as hung after this time without an elected node; at least 100 ms
- * @param processPollIntervalMillis how often the process is checked, 1 to 1000 ms
  * @param secure true if the agent authenticates to the masters, in which case its cluster should be secured too
  */
 public record ElasticsearchSettings(
@@ -38,7 +37,6 @@ public record ElasticsearchSettings(
         String checkpointIndex,
         int probeTimeoutMillis,
         int electionTimeoutMillis,
-        int processPollIntervalMillis,
         boolean secure)
         implements EngineSettings {
 
@@ -61,7 +59,6 @@ public record ElasticsearchSettings(
         }
         ServerTimeouts.requireAtLeast("probe-timeout-millis", probeTimeoutMillis, 100);
         ServerTimeouts.requireAtLeast("election-timeout-millis", electionTimeoutMillis, 100);
-        ServerTimeouts.requireAtLeast("process-poll-interval-millis", processPollIntervalMillis, 1);
     }
 
     /** Reads the {@code server} section, and records each error in it. */
@@ -84,7 +81,6 @@ public record ElasticsearchSettings(
                         600_000),
                 section.intAt(
                         "election-timeout-millis", 4 * Math.max(500, timing.heartbeatTimeoutMillis()), 100, 600_000),
-                timing.processPollIntervalMillis(),
                 context.secure());
     }
 

@@ -67,7 +67,7 @@ public final class RedisClusterEngine implements Engine {
         this.commandConnection = new ReconnectingRedisConnection(connections);
         this.connectionReset = new ConnectionReset(settings.address());
         this.exitHandler =
-                new ExitHandler(settings.address(), settings.timeouts().processPollIntervalMillis(), connectionReset);
+                new ExitHandler(settings.address(), connectionReset);
         this.probe = new RedisClusterProbe(settings, connections, exitHandler, openSlots);
     }
 

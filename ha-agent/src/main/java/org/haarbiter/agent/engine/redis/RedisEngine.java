@@ -82,7 +82,7 @@ public final class RedisEngine implements Engine {
         this.connectionReset = new ConnectionReset(settings.address());
         this.marker = new RebuildMarker(settings.stateDirectory());
         this.exitHandler =
-                new ExitHandler(settings.address(), settings.timeouts().processPollIntervalMillis(), connectionReset);
+                new ExitHandler(settings.address(), connectionReset);
         PersistenceLossEstimator lossEstimator =
                 new PersistenceLossEstimator(settings.stateDirectory(), this::dataDirectory);
         this.housekeeper = new RedisHousekeeper(

@@ -239,7 +239,7 @@ public record RedisInspector(Credentials account, @Nullable SSLContext tls, Dura
                 null,
                 Map.of(),
                 null,
-                new ServerTimeouts(millis, millis, millis, millis, millis),
+                new ServerTimeouts(millis, millis, millis, millis),
                 Path.of(""),
                 false,
                 ServerCommands.NONE,

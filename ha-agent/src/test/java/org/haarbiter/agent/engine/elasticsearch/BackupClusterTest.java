@@ -50,7 +50,6 @@ class BackupClusterTest {
                 "ha-checkpoint",
                 5_000,
                 5_000,
-                10,
                 false));
         await(observation -> observation.state() == ServerState.RUNNING);
     }

@@ -117,7 +117,7 @@ class SqlEngineTest {
                 ReplicationAccount.of(account),
                 ReplicationTls.NONE,
                 null,
-                new ServerTimeouts(1_000, 1_000, 1_000, 100, 100),
+                new ServerTimeouts(1_000, 1_000, 1_000, 100),
                 new RebuildSettings(directory, null, ServerCommands.NONE, 0, null),
                 false);
     }

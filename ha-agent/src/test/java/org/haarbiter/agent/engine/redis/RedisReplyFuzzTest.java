@@ -36,7 +36,7 @@ class RedisReplyFuzzTest {
             null,
             Map.of(),
             null,
-            new ServerTimeouts(1_000, 1_000, 1_000, 2, 100),
+            new ServerTimeouts(1_000, 1_000, 1_000, 100),
             Path.of("state"),
             false,
             ServerCommands.NONE,

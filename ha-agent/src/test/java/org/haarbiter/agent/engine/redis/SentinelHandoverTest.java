@@ -79,7 +79,7 @@ class SentinelHandoverTest {
                 null,
                 Map.of(),
                 null,
-                new ServerTimeouts(1_000, 1_000, 1_000, 2, 100),
+                new ServerTimeouts(1_000, 1_000, 1_000, 100),
                 directory,
                 false,
                 ServerCommands.NONE,

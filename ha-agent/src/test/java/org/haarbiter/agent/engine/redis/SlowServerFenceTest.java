@@ -94,7 +94,7 @@ class SlowServerFenceTest {
                     null,
                     Map.of(),
                     null,
-                    new ServerTimeouts(1_000, 1_000, 1_000, 2, 100),
+                    new ServerTimeouts(1_000, 1_000, 1_000, 100),
                     directory,
                     false,
                     ServerCommands.NONE,
@@ -103,7 +103,7 @@ class SlowServerFenceTest {
             RedisProcess redisProcess = new RedisProcess(child, "");
             try (ReconnectingRedisConnection connection = new ReconnectingRedisConnection(connections);
                     ConnectionReset connectionReset = new ConnectionReset(settings.address());
-                    ExitHandler exitHandler = new ExitHandler(settings.address(), 10, connectionReset)) {
+                    ExitHandler exitHandler = new ExitHandler(settings.address(), connectionReset)) {
                 PersistenceLossEstimator lossEstimator = new PersistenceLossEstimator(directory, () -> null);
                 RedisHousekeeper housekeeper = new RedisHousekeeper(
                         settings, connections, () -> redisProcess, List.of(), connectionReset, lossEstimator);

@@ -313,7 +313,6 @@ abstract class ElasticsearchContract {
                 "ha-checkpoint",
                 5_000,
                 5_000,
-                2,
                 true));
     }
 

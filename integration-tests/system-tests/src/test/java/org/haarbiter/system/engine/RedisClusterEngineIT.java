@@ -56,7 +56,7 @@ class RedisClusterEngineIT {
                 null,
                 Map.of(),
                 null,
-                new ServerTimeouts(5_000, 5_000, 2_000, 2, 100),
+                new ServerTimeouts(5_000, 5_000, 2_000, 100),
                 workDir,
                 false,
                 ServerCommands.NONE,

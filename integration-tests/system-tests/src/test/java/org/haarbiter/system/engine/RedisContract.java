@@ -106,7 +106,7 @@ abstract class RedisContract extends EngineContract<RedisServer> {
                 null,
                 Map.of(),
                 tls,
-                new ServerTimeouts(HUNG_MILLIS, 5_000, 2_000, 2, 100),
+                new ServerTimeouts(HUNG_MILLIS, 5_000, 2_000, 100),
                 workDir.resolve("agent-of-" + server.name()),
                 tls != null,
                 ServerCommands.NONE,

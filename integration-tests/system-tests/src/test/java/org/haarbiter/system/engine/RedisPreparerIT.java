@@ -115,7 +115,7 @@ class RedisPreparerIT {
                 account,
                 Map.of(),
                 null,
-                new ServerTimeouts(10_000, 10_000, 10_000, 2, 100),
+                new ServerTimeouts(10_000, 10_000, 10_000, 100),
                 workDir,
                 false,
                 new ServerCommands(null, null, configureCommand),

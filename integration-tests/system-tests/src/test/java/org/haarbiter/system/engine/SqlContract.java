@@ -154,7 +154,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
                         new Credentials(TestAccount.REPLICATION.user(), TestAccount.REPLICATION.password())),
                 replication,
                 externalChannel,
-                new ServerTimeouts(HUNG_MILLIS, 5_000, 2_000, 2, 100),
+                new ServerTimeouts(HUNG_MILLIS, 5_000, 2_000, 100),
                 new RebuildSettings(
                         workDir.resolve("agent-of-" + server.name()),
                         server.toolsDir(),

@@ -274,7 +274,6 @@ class ElasticsearchSecurityIT {
                     "ha-checkpoint",
                     5_000,
                     5_000,
-                    10,
                     false))) {
                 Polling.await(name + " is reported", TIMEOUT)
                         .until(() -> engine.observe(TIMEOUT).problems().stream()

@@ -50,7 +50,7 @@ class ConsoleCommandsIT {
     private static final String GROUP_PAGE = "/groups/orders";
     private static final List<String> SITES = List.of("north", "south", "west");
     private static final Duration CERT_VALIDITY = Duration.ofDays(100);
-    private static final Timing TIMING = new Timing(250, 3_000, 10_000, 500, 10, 250, 1_500, 2, 1_000, 10_000, 250);
+    private static final Timing TIMING = new Timing(250, 3_000, 10_000, 500, 10, 250, 1_500, 1_000, 10_000, 250);
 
     private final Map<String, MemoryServer> servers = new TreeMap<>();
     private final Map<String, AgentNode> agents = new TreeMap<>();

@@ -44,7 +44,7 @@ public final class LocalServer {
         this.locator = new SqlProcessLocator(settings.socket(), settings.dataDirectory());
         this.connectionReset = new ConnectionReset(settings.address());
         this.exitHandler =
-                new ExitHandler(settings.address(), settings.timeouts().processPollIntervalMillis(), connectionReset);
+                new ExitHandler(settings.address(), connectionReset);
         this.monitor = new ServerMonitor<>(
                 settings.address(),
                 probe,

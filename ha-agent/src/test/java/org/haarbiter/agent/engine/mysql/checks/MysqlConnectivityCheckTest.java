@@ -93,7 +93,7 @@ class MysqlConnectivityCheckTest {
                 ReplicationAccount.of(new Credentials("repl", PASSWORD)),
                 tls,
                 null,
-                new ServerTimeouts(1_000, 1_000, 1_000, 100, 100),
+                new ServerTimeouts(1_000, 1_000, 1_000, 100),
                 new RebuildSettings(directory, null, ServerCommands.NONE, 0, null),
                 false);
         return new MysqlConnectivityCheck(

@@ -216,7 +216,7 @@ class BackupConnectionTest {
                 ReplicationAccount.of(new Credentials("repl", "secret")),
                 ReplicationTls.NONE,
                 null,
-                new ServerTimeouts(1_000, 1_000, 1_000, 100, 100),
+                new ServerTimeouts(1_000, 1_000, 1_000, 100),
                 new RebuildSettings(directory, null, ServerCommands.NONE, address.port(), null),
                 false);
         List<Socket> idleClients = new ArrayList<>();

@@ -20,7 +20,7 @@ class CommitDeadlockDetectorTest {
     private boolean writable = true;
 
     private final CommitDeadlockDetector detector = new CommitDeadlockDetector(
-            new ServerTimeouts(1_500, 10_000, 6_000, 2, 100), any -> connected, () -> loginBlocked);
+            new ServerTimeouts(1_500, 10_000, 6_000, 100), any -> connected, () -> loginBlocked);
 
     private boolean probe(int second, int applied, boolean commitWaits, boolean statusBlocked) {
         ProbeResult result = result(applied, commitWaits);
