@@ -99,6 +99,10 @@ public final class MasterNode implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(MasterNode.class);
     private static final int SNAPSHOT_INTERVAL_SECONDS = 600;
 
+    /** Bounds the replay at a start. The property is only for system tests, whose logs are too short for a snapshot. */
+    private static final int SNAPSHOT_EVERY_ENTRIES = Integer.getInteger("haarbiter.test.snapshotEveryEntries", 1_000);
+
+
     /** Every agent has signed stamps, against which it could test guesses. This many hexadecimal digits are 128 bits. */
     private static final int MIN_SECRET_LENGTH = 32;
 
@@ -273,7 +277,7 @@ public final class MasterNode implements AutoCloseable {
                         settings.storage().dataDirectory())
                 // The jitter scales with the timeout: too little causes split votes, too much causes long outages.
                 .withElection(electionMillis, Math.max(100, electionMillis * 3 / 5))
-                .withSnapshots(SNAPSHOT_INTERVAL_SECONDS, settings.storage().snapshotEveryEntries());
+                .withSnapshots(SNAPSHOT_INTERVAL_SECONDS, SNAPSHOT_EVERY_ENTRIES);
         return tls == null ? raft : raft.withTls(PeerTls.of(tls));
     }
 

@@ -72,11 +72,10 @@ public record MasterSettings(
      * @param dataDirectory the directory of the Raft log and its snapshots
      * @param auditFile the audit log as JSON lines
      * @param auditMaxMegabytes the size limit of the audit log with its rotated files
-     * @param snapshotEveryEntries the number of entries between snapshots
      * @param backups the scheduled backups
      */
     public record Storage(
-            Path dataDirectory, Path auditFile, int auditMaxMegabytes, int snapshotEveryEntries, Backups backups) {}
+            Path dataDirectory, Path auditFile, int auditMaxMegabytes, Backups backups) {}
 
     /**
      * The settings of the scheduled backups.
@@ -232,7 +231,6 @@ public record MasterSettings(
                         dataDirectory,
                         root.path("audit-file"),
                         root.intAt("audit-max-megabytes", 256, 1, 1_000_000),
-                        root.intAt("snapshot-every-entries", 1_000, 10, 1_000_000),
                         backups(root.section("backup"), dataDirectory)),
                 timing,
                 root.oneOf("on-quorum-loss", QuorumLossPolicy.PEER_LEASE),

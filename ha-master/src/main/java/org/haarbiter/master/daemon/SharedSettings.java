@@ -308,7 +308,7 @@ public record SharedSettings(
         return new FailoverCooldown(
                 initialMillis,
                 maxMillis,
-                section.intAt("reset-after-millis", FailoverCooldown.DEFAULTS.resetAfterMillis(), 1_000, 604_800_000));
+                FailoverCooldown.DEFAULTS.resetAfterMillis());
     }
 
     private static RebuildLimits rebuilds(SettingsSection section) {
@@ -320,17 +320,7 @@ public record SharedSettings(
                 "max-mib-per-second",
                 bandwidth,
                 "must be at least " + slots + " (1 for each of max-concurrent), or 0 for no limit");
-        // An agent waits 30 s between two rebuilds.
-        int initialMillis =
-                section.intAt("initial-backoff-millis", defaults.initialBackoffMillis(), 30_000, 86_400_000);
-        int maxMillis = section.intAt(
-                "max-backoff-millis", Math.max(initialMillis, defaults.maxBackoffMillis()), 30_000, 604_800_000);
-        section.check(
-                maxMillis >= initialMillis,
-                "max-backoff-millis",
-                maxMillis,
-                "must be at least initial-backoff-millis, " + initialMillis);
-        return new RebuildLimits(slots, bandwidth, initialMillis, maxMillis);
+        return new RebuildLimits(slots, bandwidth, defaults.initialBackoffMillis(), defaults.maxBackoffMillis());
     }
 
     private static DefaultPolicies policies(SettingsSection root, Timing timing, SettingsSection rebuild) {

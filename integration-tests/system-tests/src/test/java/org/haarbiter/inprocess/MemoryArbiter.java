@@ -131,7 +131,6 @@ final class MemoryArbiter implements AutoCloseable {
                         home.resolve("raft"),
                         home.resolve("audit.jsonl"),
                         256,
-                        1_000,
                         new MasterSettings.Backups(home.resolve("backups"), 0, 1)),
                 timing,
                 QuorumLossPolicy.PEER_LEASE,

@@ -10,7 +10,7 @@ package org.haarbiter.master.core.observed;
  */
 public record RebuildLimits(int maxConcurrent, int maxMibPerSecond, int initialBackoffMillis, int maxBackoffMillis) {
 
-    /** The default limits. */
+    /** The default limits. The backoff is no setting; it exceeds the 30 s that an agent waits between two rebuilds. */
     public static final RebuildLimits DEFAULTS = new RebuildLimits(4, 200, 60_000, 3_600_000);
 
     /** The bandwidth of one slot, in MiB/s; 0 for no limit. It is fixed, because a running transfer keeps its limit. */

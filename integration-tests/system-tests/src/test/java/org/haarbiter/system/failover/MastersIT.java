@@ -1,5 +1,6 @@
 package org.haarbiter.system.failover;
 
+import org.haarbiter.testkit.cluster.DaemonSetup;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
@@ -49,7 +50,6 @@ class MastersIT {
     private static final int RATE = 200;
     private static final int MEMBERS = 3;
     private static final int MASTERS = 5;
-    private static final int SNAPSHOT_ENTRIES = 10;
 
     @RegisterExtension
     static final SharedResources RESOURCES = new SharedResources("masters");
@@ -73,7 +73,7 @@ class MastersIT {
             run("mount", "-t", "tmpfs", "-o", "size=60m", "tmpfs", smallDisk.toString());
             RESOURCES.add(() -> run("umount", "-l", smallDisk.toString()));
         }
-        cluster = RESOURCES.add(TestCluster.open(new TestClusterSpec(
+        cluster = RESOURCES.add(TestCluster.openWith(new TestClusterSpec(
                 TestClusterSpec.Engine.MARIADB,
                 MEMBERS,
                 workDir,
@@ -81,7 +81,7 @@ class MastersIT {
                 MASTERS,
                 TestClusterSpec.LONG_LEASE_PROFILE,
                 "lossless",
-                "snapshot-every-entries: " + SNAPSHOT_ENTRIES + "\n")));
+                ""), DaemonSetup.FREQUENT_SNAPSHOTS));
     }
 
     @BeforeEach

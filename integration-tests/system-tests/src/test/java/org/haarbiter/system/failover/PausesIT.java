@@ -88,7 +88,7 @@ class PausesIT {
                 1,
                 "normal",
                 engine.mayBeLossless() ? "lossless" : "bounded",
-                "failover-cooldown: {initial-millis: 600000, reset-after-millis: 600000}\n"));
+                "failover-cooldown: {initial-millis: 600000}\n"));
     }
 
     private TestCluster redis() throws Exception {

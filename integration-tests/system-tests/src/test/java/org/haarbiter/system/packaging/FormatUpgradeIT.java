@@ -1,5 +1,6 @@
 package org.haarbiter.system.packaging;
 
+import org.haarbiter.testkit.cluster.DaemonSetup;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.haarbiter.system.packaging.RollingRestart.MEMBERS;
 import static org.haarbiter.system.packaging.RollingRestart.TIMEOUT;
@@ -44,7 +45,6 @@ class FormatUpgradeIT {
         Path workDir = WorkDirectories.create("ha-arbiter-upgrade-");
         System.out.println("logs are kept in " + workDir + " if this fails");
         Path next = buildNextVersion(workDir.resolve("next"));
-        // Frequent snapshots, so that each build must read the other's.
         TestClusterSpec spec = new TestClusterSpec(
                 TestClusterSpec.Engine.MARIADB,
                 MEMBERS,
@@ -53,8 +53,9 @@ class FormatUpgradeIT {
                 3,
                 TestClusterSpec.LONG_LEASE_PROFILE,
                 "lossless",
-                "snapshot-every-entries: 10\n");
-        try (TestCluster cluster = TestCluster.open(spec)) {
+                "");
+        // Frequent snapshots, so that each build must read the other's.
+        try (TestCluster cluster = TestCluster.openWith(spec, DaemonSetup.FREQUENT_SNAPSHOTS)) {
             cluster.recover(TIMEOUT);
             WriteWorkload load = WriteWorkload.start(
                     cluster.dns().writeTarget(),

@@ -36,21 +36,29 @@ final class DaemonProcesses {
 
     /** The command that runs the checkout's build with these environment variables, each as {@code NAME=VALUE}. */
     List<String> launcher(List<String> environment) {
+        return withEnvironment(environment, List.of(Checkout.launcher(program)));
+    }
+
+    private static List<String> withEnvironment(List<String> environment, List<String> launcher) {
         List<String> command = new ArrayList<>();
         if (!environment.isEmpty()) {
             command.add("env");
             command.addAll(environment);
         }
-        command.add(Checkout.launcher(program));
+        command.addAll(launcher);
         return command;
     }
 
     /** Writes a configuration file and registers its process, without starting it. */
     ChildProcess configure(String name, Host host, String config) throws IOException {
         Files.createDirectories(directory(name));
-        DaemonSetup.Daemon daemon = new DaemonSetup.Daemon(program.equals("ha-master"), name, host, directory(name));
+        DaemonSetup.Daemon daemon = daemon(name, host);
         Files.writeString(configFile(name), setup.prepare(daemon) + config);
         return register(name, host, launcher(setup.environment(daemon)), configFile(name), directory(name));
+    }
+
+    private DaemonSetup.Daemon daemon(String name, Host host) {
+        return new DaemonSetup.Daemon(program.equals("ha-master"), name, host, directory(name));
     }
 
     /** Registers a process without starting it. It replaces any process of that name. */
@@ -66,7 +74,8 @@ final class DaemonProcesses {
     /** Stops a process gracefully and starts it with another command. Does not wait for it to be ready. */
     void restart(String name, Host host, List<String> launcher) throws IOException {
         stopGracefully(get(name));
-        register(name, host, launcher, configFile(name), directory(name)).start();
+        List<String> command = withEnvironment(setup.environment(daemon(name, host)), launcher);
+        register(name, host, command, configFile(name), directory(name)).start();
     }
 
     ChildProcess get(String name) {

@@ -12,6 +12,14 @@ public interface DaemonSetup {
     /** Adds nothing. */
     DaemonSetup NONE = new DaemonSetup() {};
 
+    /** Makes the masters save a snapshot after every ten log entries. */
+    DaemonSetup FREQUENT_SNAPSHOTS = new DaemonSetup() {
+        @Override
+        public List<String> environment(Daemon daemon) {
+            return List.of("HA_ARBITER_JAVA_OPTIONS=-Dhaarbiter.test.snapshotEveryEntries=10 " + System.getenv().getOrDefault("HA_ARBITER_JAVA_OPTIONS", ""));
+        }
+    };
+
     /** A master or an agent, and the directory of its files. */
     record Daemon(boolean master, String name, Host host, Path directory) {}
 

@@ -93,8 +93,7 @@ public final class LargeFleet implements AutoCloseable {
         this.workDir = WorkDirectories.createTemporary("ha-arbiter-fleet-");
         this.timing = SettingsReader.file(Files.writeString(workDir.resolve("timing.yaml"), options.settings()))
                 .read(root -> Timing.read(root.section("timing")));
-        // Lower the snapshot interval so that small fleets also produce a snapshot.
-        this.settings = options.settings() + "snapshot-every-entries: " + Math.min(1_000, Math.max(10, groups)) + "\n";
+        this.settings = options.settings();
         this.masters = new LoopbackMasters(workDir, masterCount);
         this.api = new ArbiterApi(masters.addresses(LoopbackMasters.ADMIN_PORT), Host.local());
         this.members = new FakeFleet(groups, masters.addresses(LoopbackMasters.AGENT_PORT), timing);
