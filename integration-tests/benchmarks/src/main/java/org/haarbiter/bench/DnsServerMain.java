@@ -45,7 +45,7 @@ final class DnsServerMain implements Callable<Integer> {
                 "bench",
                 List.of(DnsTestZone.ZONE),
                 // The limit is too high to be reached, but the rate limiter still counts every response.
-                new DnsServerSettings.RateLimit(1_000_000, 2, List.of()),
+                new DnsServerSettings.RateLimit(1_000_000, List.of()),
                 new DnsServerSettings.TcpLimits(1_000, 1_000, 10_000),
                 "",
                 DnsTestZone.REGIONS,

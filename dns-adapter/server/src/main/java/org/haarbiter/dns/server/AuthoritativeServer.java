@@ -55,6 +55,10 @@ import org.slf4j.LoggerFactory;
 public final class AuthoritativeServer implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(AuthoritativeServer.class);
 
+
+    /** Every second response over the rate limit is truncated instead of dropped, which is also BIND's default. */
+    private static final int RATE_LIMIT_SLIP = 2;
+
     private static final int BACKLOG = 1_024;
     /** The number of datagrams received per system call, if the kernel supports batching. */
     private static final int DATAGRAMS_PER_BATCH = 64;
@@ -107,7 +111,7 @@ public final class AuthoritativeServer implements AutoCloseable {
         DnsServerSettings.RateLimit rateLimit = settings.rateLimit();
         this.rateLimiter = rateLimit.responsesPerSecond() == 0
                 ? null
-                : new ResponseRateLimiter(rateLimit.responsesPerSecond(), rateLimit.slip());
+                : new ResponseRateLimiter(rateLimit.responsesPerSecond(), RATE_LIMIT_SLIP);
         List<Catalog.Zone> zones = new ArrayList<>();
         for (String zone : settings.zones()) {
             zones.add(new Catalog.Zone(zone, null));

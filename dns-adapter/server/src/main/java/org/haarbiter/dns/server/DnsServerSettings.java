@@ -60,15 +60,13 @@ public record DnsServerSettings(
      * The UDP response rate limit.
      *
      * @param responsesPerSecond the limit per IPv4 /24 or IPv6 /56, 1 to 1,000,000; 0 for no limit
-     * @param slip every n-th response over the limit is sent empty and truncated, so that a legitimate client retries
-     *     over TCP; 0 to 100, 0 for none
      * @param exempt networks exempt from the limit
      */
-    public record RateLimit(int responsesPerSecond, int slip, List<Cidr> exempt) {
+    public record RateLimit(int responsesPerSecond, List<Cidr> exempt) {
         /**
          * The default limit: above the query rate of a resolver network, but too low for a useful amplification attack.
          */
-        public static final RateLimit DEFAULTS = new RateLimit(5_000, 2, List.of());
+        public static final RateLimit DEFAULTS = new RateLimit(5_000, List.of());
 
         public RateLimit {
             exempt = List.copyOf(exempt);
@@ -88,16 +86,7 @@ public record DnsServerSettings(
         List<ValidationError> errors = new ArrayList<>();
         checkListen(listen, errors);
         checkRange("threads", threads, 1, 64, errors);
-        checkRange("max-connections", tcp.maxConnections(), 1, 100_000, errors);
-        checkRange(
-                "max-connections-per-client",
-                tcp.maxConnectionsPerClient(),
-                1,
-                Math.max(1, tcp.maxConnections()),
-                errors);
-        checkRange("idle-timeout-millis", tcp.idleTimeoutMillis(), 100, 600_000, errors);
         checkRange("rate-limit responses-per-second", rateLimit.responsesPerSecond(), 0, 1_000_000, errors);
-        checkRange("rate-limit slip", rateLimit.slip(), 0, 100, errors);
         if (serverId.getBytes(StandardCharsets.UTF_8).length > MAX_SERVER_ID_BYTES) {
             errors.add(new ValidationError(
                     "server-id", "'" + serverId + "'", "must have at most " + MAX_SERVER_ID_BYTES + " bytes"));
@@ -138,11 +127,14 @@ public record DnsServerSettings(
     /**
      * The TCP connection limits.
      *
-     * @param maxConnections the maximum number of connections, 1 to 100,000
+     * @param maxConnections the maximum number of connections
      * @param maxConnectionsPerClient the maximum number of connections from one address, 1 to {@code maxConnections}
-     * @param idleTimeoutMillis how long a connection may stay open without a query, 100 to 600,000
+     * @param idleTimeoutMillis how long a connection may stay open without a query
      */
-    public record TcpLimits(int maxConnections, int maxConnectionsPerClient, int idleTimeoutMillis) {}
+    public record TcpLimits(int maxConnections, int maxConnectionsPerClient, int idleTimeoutMillis) {
+        /** The limits of every master. RFC 7766 6.2.3 recommends an idle timeout on the order of seconds. */
+        public static final TcpLimits DEFAULTS = new TcpLimits(1_000, 100, 10_000);
+    }
 
     private static void checkListen(List<HostPort> listen, List<ValidationError> errors) {
         if (listen.isEmpty() || listen.size() > 16) {
@@ -215,7 +207,7 @@ public record DnsServerSettings(
                 "",
                 zones,
                 RateLimit.DEFAULTS,
-                new TcpLimits(1_000, 100, 10_000),
+                TcpLimits.DEFAULTS,
                 "",
                 List.of(),
                 null,
@@ -230,7 +222,6 @@ public record DnsServerSettings(
             SettingsSection section, String zone, List<HostPort> listen, String serverId, List<String> regions) {
         SettingsSection rateSection = section.section("rate-limit");
         boolean regional = section.has("regions-file");
-        int maxConnections = section.intAt("max-connections", 1_000, 1, 100_000);
         try {
             return new DnsServerSettings(
                     listen,
@@ -239,13 +230,8 @@ public record DnsServerSettings(
                     new RateLimit(
                             rateSection.intAt(
                                     "responses-per-second", RateLimit.DEFAULTS.responsesPerSecond(), 0, 1_000_000),
-                            rateSection.intAt("slip", RateLimit.DEFAULTS.slip(), 0, 100),
                             networks(rateSection, "exempt", List.of())),
-                    new TcpLimits(
-                            maxConnections,
-                            section.intAt(
-                                    "max-connections-per-client", Math.min(100, maxConnections), 1, maxConnections),
-                            section.intAt("idle-timeout-millis", 10_000, 100, 600_000)),
+                    TcpLimits.DEFAULTS,
                     cookieSecret(section),
                     regions,
                     regional ? section.path("regions-file") : null,

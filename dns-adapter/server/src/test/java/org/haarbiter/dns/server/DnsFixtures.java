@@ -89,7 +89,7 @@ final class DnsFixtures {
 
     static DnsServerSettings settings(HostPort listen) {
         return settings(
-                listen, new DnsServerSettings.RateLimit(0, 0, List.of()), null);
+                listen, new DnsServerSettings.RateLimit(0, List.of()), null);
     }
 
     static DnsServerSettings settings(

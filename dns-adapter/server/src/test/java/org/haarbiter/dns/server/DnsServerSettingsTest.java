@@ -42,7 +42,6 @@ class DnsServerSettingsTest {
                 .isEqualTo(DnsServerSettings.defaults(new HostPort("127.0.0.1", 5300), List.of("db.example.")));
         assertThat(settings.threads()).isEqualTo(1);
         assertThat(settings.rateLimit().responsesPerSecond()).isEqualTo(5_000);
-        assertThat(settings.rateLimit().slip()).isEqualTo(2);
         assertThat(settings.tcp().maxConnections()).isEqualTo(1_000);
         assertThat(settings.tcp().maxConnectionsPerClient()).isEqualTo(100);
         assertThat(settings.tcp().idleTimeoutMillis()).isEqualTo(10_000);
@@ -57,11 +56,7 @@ class DnsServerSettingsTest {
                   threads: 2
                   rate-limit:
                     responses-per-second: 0
-                    slip: 3
                     exempt: [10.0.0.0/8, "fd00::/8"]
-                  max-connections: 50
-                  max-connections-per-client: 10
-                  idle-timeout-millis: 2000
                   cookie-secret-file: cookie
                   regions-file: regions.txt
                   client-subnet-from: [10.0.0.53]
@@ -79,7 +74,6 @@ class DnsServerSettingsTest {
                 dns-server:
                   threads: 0
                   rate-limit:
-                    slip: 101
                     exempt: [10.0.0.1/8]
                   cookie-secret-file: cookie
                   regions-file: regions.txt
@@ -90,7 +84,6 @@ class DnsServerSettingsTest {
                         "threads: 0 (must be 1 to 64)",
                         "10.0.0.1/8",
                         "must be the first address of the network",
-                        "slip: 101 (must be 0 to 100)",
                         "cookie-secret-file",
                         "must contain exactly 32 hexadecimal digits",
                         "needs its regions in region-sites",
@@ -105,8 +98,8 @@ class DnsServerSettingsTest {
                         1,
                         "x".repeat(65),
                         List.of(),
-                        new DnsServerSettings.RateLimit(-1, 0, List.of()),
-                        new DnsServerSettings.TcpLimits(0, 5, 50),
+                        new DnsServerSettings.RateLimit(-1, List.of()),
+                        DnsServerSettings.TcpLimits.DEFAULTS,
                         "xyz",
                         List.of("north", "north", "a b"),
                         null,
@@ -117,9 +110,6 @@ class DnsServerSettingsTest {
                         "server-id",
                         "zones: 0 (must be 1 to 64)",
                         "responses-per-second: -1",
-                        "max-connections: 0",
-                        "max-connections-per-client: 5 (must be 1 to 1)",
-                        "idle-timeout-millis: 50",
                         "cookie secret: 3 characters",
                         "regions: [north, north, a b]",
                         "regions: 'a b'",

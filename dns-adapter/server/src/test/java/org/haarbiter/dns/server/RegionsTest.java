@@ -51,7 +51,7 @@ class RegionsTest {
                 fd00:2::/32 south
                 """);
         DnsServerSettings settings = DnsFixtures.settings(
-                address, new DnsServerSettings.RateLimit(0, 0, List.of()), file);
+                address, new DnsServerSettings.RateLimit(0, List.of()), file);
         server = new AuthoritativeServer(settings, () -> new Staleness(0, 0));
         server.start();
         server.serve(DnsFixtures.zone(1)
@@ -230,7 +230,7 @@ class RegionsTest {
         Files.writeString(file, "10.1.0.0/16\n");
         DnsServerSettings settings = DnsFixtures.settings(
                 DnsFixtures.freeEndpoint(),
-                new DnsServerSettings.RateLimit(0, 0, List.of()),
+                new DnsServerSettings.RateLimit(0, List.of()),
                 file);
         try (AuthoritativeServer second = new AuthoritativeServer(settings, () -> new Staleness(0, 0))) {
             assertThatThrownBy(second::start)
@@ -243,7 +243,7 @@ class RegionsTest {
     void ignoresClientSubnetFromUntrustedResolver() throws IOException {
         DnsServerSettings base = DnsFixtures.settings(
                 DnsFixtures.freeEndpoint(),
-                new DnsServerSettings.RateLimit(0, 0, List.of()),
+                new DnsServerSettings.RateLimit(0, List.of()),
                 file);
         DnsServerSettings restricted = new DnsServerSettings(
                 base.listen(),

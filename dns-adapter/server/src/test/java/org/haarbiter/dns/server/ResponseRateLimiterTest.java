@@ -1,5 +1,8 @@
 package org.haarbiter.dns.server;
 
+import java.net.InetSocketAddress;
+import java.net.DatagramPacket;
+import java.net.DatagramSocket;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
@@ -66,12 +69,26 @@ class ResponseRateLimiterTest {
         assertThat(limiter.acquire(high + 0x100, 1, SECOND)).isEqualTo(ResponseRateLimiter.Verdict.SEND);
     }
 
+    /** Returns the first response to two copies of the query, because every other response over the limit is dropped. */
+    private static Message sendTwice(HostPort server, Message query) throws IOException {
+        byte[] wire = query.toWire();
+        try (DatagramSocket socket = new DatagramSocket()) {
+            socket.connect(new InetSocketAddress(server.host(), server.port()));
+            socket.setSoTimeout(10_000);
+            socket.send(new DatagramPacket(wire, wire.length));
+            socket.send(new DatagramPacket(wire, wire.length));
+            byte[] response = new byte[QueryResponder.MAX_UDP_BYTES];
+            socket.receive(new DatagramPacket(response, response.length));
+            return new Message(response);
+        }
+    }
+
     @Test
     void limitsOnlyUdpWithoutValidCookie() throws IOException {
         HostPort address = DnsFixtures.freeEndpoint();
         DnsServerSettings settings = DnsFixtures.settings(
                 address,
-                new DnsServerSettings.RateLimit(1, 1, List.of(Cidr.parse("192.0.2.0/24"))),
+                new DnsServerSettings.RateLimit(1, List.of(Cidr.parse("192.0.2.0/24"))),
                 null);
         // The clock is frozen, so no tokens are refilled.
         try (AuthoritativeServer server =
@@ -79,9 +96,9 @@ class ResponseRateLimiterTest {
             server.start();
             server.serve(DnsFixtures.zone(1));
             Message query = DnsFixtures.newQuery("orders-rw.db.test.", Type.A);
-            assertThat(DnsFixtures.resolve(address, query).getSection(Section.ANSWER))
+            assertThat(sendTwice(address, query).getSection(Section.ANSWER))
                     .hasSize(1);
-            Message slipped = DnsFixtures.resolve(address, query);
+            Message slipped = sendTwice(address, query);
             assertThat(slipped.getHeader().getFlag(Flags.TC)).isTrue();
             assertThat(slipped.getSection(Section.ANSWER)).isEmpty();
             assertThat(slipped.getQuestion()).isEqualTo(query.getQuestion());
@@ -92,7 +109,7 @@ class ResponseRateLimiterTest {
             byte[] clientCookie = {8, 7, 6, 5, 4, 3, 2, 1};
             Message withCookie = DnsFixtures.newQuery("orders-rw.db.test.", Type.A);
             withCookie.addRecord(new OPTRecord(1_232, 0, 0, 0, new CookieOption(clientCookie)), Section.ADDITIONAL);
-            Message cookieResponse = DnsFixtures.resolve(address, withCookie);
+            Message cookieResponse = sendTwice(address, withCookie);
             assertThat(cookieResponse.getHeader().getFlag(Flags.TC)).isTrue();
             CookieOption cookie = (CookieOption)
                     Objects.requireNonNull(cookieResponse.getOPT()).getOptions().get(0);
@@ -106,7 +123,7 @@ class ResponseRateLimiterTest {
                             new CookieOption(
                                     clientCookie, cookie.getServerCookie().orElseThrow())),
                     Section.ADDITIONAL);
-            assertThat(DnsFixtures.resolve(address, withServerCookie).getSection(Section.ANSWER))
+            assertThat(sendTwice(address, withServerCookie).getSection(Section.ANSWER))
                     .hasSize(1);
             assertThat(server.metrics().dropped().rateSlipped()).isPositive();
         }
