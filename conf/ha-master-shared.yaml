@@ -14,7 +14,7 @@ durability: lossless                # lossless | bounded | available; for newly 
 # redis:                            # Redis acknowledges without waiting for replicas, so its groups can only be bounded or available
 #   durability: bounded             # bounded: writes are rejected while no replica is attached, and a failover loses at most
 #   max-lag-millis: 10000           # what was written in this time,
-#   max-lag-transactions: 0         # or this many bytes of the replication stream
+#   max-lag-bytes: 0                # or this many bytes of the replication stream
 #   on-no-sync-replica: degrade     # with no replica attached: degrade (writes resume after sync-replica-timeout-millis) | wait (rejected)
 # elasticsearch:                    # groups of clusters, fed by a message stream
 #   durability: lossless            # a cluster is promoted only after it has applied the whole stream

@@ -327,7 +327,7 @@ public record SharedSettings(
         boolean namesRebuild = rebuild.has("policy");
         RebuildPolicy rebuildPolicy =
                 namesRebuild ? rebuild.oneOf("policy", RebuildPolicy.class) : RebuildPolicy.MANUAL;
-        Policy defaults = policy(root, timing, Policy.LOSSLESS);
+        Policy defaults = policy(root, timing, Policy.LOSSLESS, "max-lag-transactions");
         SettingsSection redis = root.section("redis");
         long minLagMillis = RuleSettings.minLagLimitMillis(
                 timing.leaseMillis(),
@@ -336,7 +336,7 @@ public record SharedSettings(
                 timing.replicaWaitMillis());
         Policy fallback = DefaultPolicies.ASYNCHRONOUS.withMaxLagMillis(
                 Math.max(minLagMillis, DefaultPolicies.ASYNCHRONOUS.maxLagMillis()));
-        Policy asynchronous = policy(redis, timing, fallback);
+        Policy asynchronous = policy(redis, timing, fallback, "max-lag-bytes");
         String problem = DefaultPolicies.problem(ReplicationProtocol.REDIS, asynchronous.durability());
         redis.check(
                 problem == null,
@@ -356,21 +356,22 @@ public record SharedSettings(
                         .withRebuild(rebuildPolicy)
                         .withSurvive(root.oneOf("survive", Survival.AUTO)),
                 (problem == null ? asynchronous : fallback).withPromotion(promotion),
-                policy(root.section("elasticsearch"), timing, Policy.LOSSLESS).withPromotion(promotion),
+                policy(root.section("elasticsearch"), timing, Policy.LOSSLESS, "max-lag-transactions").withPromotion(promotion),
                 root.oneOf("adoption", AdoptionMode.MANUAL),
                 namesRebuild);
     }
 
-    private static Policy policy(SettingsSection root, Timing timing, Policy defaults) {
+    /** Reads one engine's policy. {@code distanceKey} names the lag limit in the unit of that engine's positions. */
+    private static Policy policy(SettingsSection root, Timing timing, Policy defaults, String distanceKey) {
         Durability durability = root.oneOf("durability", defaults.durability());
         int millis = root.intAt(
                 "max-lag-millis",
                 durability == defaults.durability() ? (int) defaults.maxLagMillis() : 0,
                 0,
                 86_400_000);
-        int transactions = root.intAt("max-lag-transactions", 0, 0, Integer.MAX_VALUE);
+        int transactions = root.intAt(distanceKey, 0, 0, Integer.MAX_VALUE);
         NoSyncReplicaPolicy onNoSyncReplica = root.oneOf("on-no-sync-replica", defaults.onNoSyncReplica());
-        String problem = Policy.problem(durability, millis, transactions, Policy.DEFAULT_PRIORITY);
+        String problem = Policy.problem(durability, millis, transactions, Policy.DEFAULT_PRIORITY, distanceKey);
         long minLagMillis = RuleSettings.minLagLimitMillis(
                 timing.leaseMillis(),
                 timing.maxClockDriftPerMille(),

@@ -342,7 +342,7 @@ class MasterSettingsTest {
                 redis:
                   durability: bounded
                   max-lag-millis: 4000
-                  max-lag-transactions: 65536
+                  max-lag-bytes: 65536
                   on-no-sync-replica: wait
                 """);
         assertThat(policy)

@@ -65,6 +65,12 @@ public record Policy(
     /** The reason why these values are not a valid policy; null if they are valid. */
     public static @Nullable String problem(
             Durability durability, long maxLagMillis, long maxLagTransactions, long priority) {
+        return problem(durability, maxLagMillis, maxLagTransactions, priority, "max-lag-transactions");
+    }
+
+    /** The same, with the name that the operator knows for the limit that is not a time. */
+    public static @Nullable String problem(
+            Durability durability, long maxLagMillis, long maxLagTransactions, long priority, String distanceKey) {
         if (priority < 1 || priority > LOWEST_PRIORITY) {
             return "priority is " + priority + " (must be 1, switched first, to " + LOWEST_PRIORITY
                     + ", switched last)";
@@ -74,7 +80,7 @@ public record Policy(
                     + " transactions (neither may be negative)";
         }
         return durability == Durability.BOUNDED && maxLagMillis == 0 && maxLagTransactions == 0
-                ? "durability bounded needs a limit: max-lag-millis, max-lag-transactions, or both (greater than 0)"
+                ? "durability bounded needs a limit: max-lag-millis, " + distanceKey + ", or both (greater than 0)"
                 : null;
     }
 
