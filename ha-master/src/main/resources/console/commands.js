@@ -61,7 +61,7 @@ export const COMMANDS = {
   resume: {title: 'Resume', description: 'Resumes automatic actions, including failover.', hactl: subject => ['resume', ...scope(subject)]},
   drill: {title: 'Run drill', description: 'Runs a switchover to verify that another member can take over.', hactl: withSubject('drill')},
   'drill-kill': {title: 'Run kill drill', description: "Kills the primary's server to simulate a crash. Its service manager must restart it.", dangerous: true, expectedEpoch: true, hactl: subject => ['drill', subject.group, '--kill']},
-  ack: {title: 'Acknowledge', description: "Acknowledges the group's failovers and clears the failover cooldown.", hactl: withSubject('ack')},
+  'clear-cooldown': {title: 'Clear cooldown', description: "Ends the group's failover cooldown.", hactl: withSubject('clear-cooldown')},
   undo: {title: 'Undo', description: 'Restores the values from before this change. The undo of a switchover is a switchover back.',
     body: subject => ({id: subject.id}), hactl: subject => ['undo', subject.id]},
   'mark-release': {title: 'Mark release', description: 'Adds a release marker to the changes and the audit log. Nothing else changes.',

@@ -62,7 +62,7 @@ export const button = (action, subject, title = COMMANDS[action].title) => roleC
 export function remedyButton({command}, epoch) {
   const args = command.split(' ');
   for (const subject of [{}, {group: args[1], member: args[2]}, {site: args[2]}]) {
-    const action = ['ack', 'resume', 'unfreeze', 'end-downtime', 'fence', 'unfence', 'rebuild'].find(name => COMMANDS[name].hactl(subject, {}).filter(Boolean).join(' ') === command);
+    const action = ['clear-cooldown', 'resume', 'unfreeze', 'end-downtime', 'fence', 'unfence', 'rebuild'].find(name => COMMANDS[name].hactl(subject, {}).filter(Boolean).join(' ') === command);
     if (action) return button(action, {...subject, epoch});
   }
   return nothing;

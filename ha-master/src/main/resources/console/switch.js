@@ -93,7 +93,7 @@ export function switchDetails(group, epoch) {
     ${running ? html`<p class="summary state switching">➜ ${running.phaseDetail}${groupSummary.lastSuccessfulSwitch ? ` Previous switch: ${outageText(groupSummary.lastSuccessfulSwitch.outage)}.` : ''}</p>` : nothing}
     <dl><dt>Started</dt><dd>${timestamp(entry.startedAtMillis, 'day')} UTC</dd><dt>Initiated by</dt><dd>${entry.origin.actor}</dd><dt>DNS</dt><dd>${entry.dns}${entry.outage?.dnsDelayMillis ? `, confirmed ${duration(entry.outage.dnsDelayMillis)} after writes resumed` : ''}</dd></dl>
     <p class="actions">${copyButton('Copy as Markdown', () => markdown(entry))}
-      ${why?.problems.some(item => item.code === 'FAILOVER_COOLDOWN') ? button('ack', subject) : nothing}${links({group})}</p>
+      ${why?.problems.some(item => item.code === 'FAILOVER_COOLDOWN') ? button('clear-cooldown', subject) : nothing}${links({group})}</p>
     ${timeline(bars(entry, running))}
     ${entry.timeline?.some(phase => phase.name === 'prepared') ? html`<p class="muted">Writes continued while the candidate caught up. That time is not part of the write pause.</p>` : nothing}
     <div class="columns">

@@ -126,7 +126,7 @@ class CheckCommandTest {
         arbiter.converge();
 
         assertThat(hactl("check", "orders").out()).contains("FAILOVER_COOLDOWN orders: ");
-        hactl("ack", "orders", "--reason=a test");
+        hactl("clear-cooldown", "orders", "--reason=a test");
         assertThat(hactl("check", "orders").out()).endsWith("No problems.\n");
     }
 
@@ -205,7 +205,7 @@ class CheckCommandTest {
         assertThat(check.code()).isZero();
         assertThat(check.out())
                 .contains("acknowledged SERVER_NOT_SUPERVISED orders/db-2", "Acknowledged by alice@desk: known.")
-                .contains("hactl ack orders --warning SERVER_NOT_SUPERVISED --clear", "0 info, 1 acknowledged.");
+                .contains("hactl ack-warning SERVER_NOT_SUPERVISED orders --clear", "0 info, 1 acknowledged.");
 
         arbiter.server("orders/db-2").problems = List.of(standing.withSeverity(Severity.CRITICAL));
         assertThat(hactl("check", "orders").code()).isEqualTo(ExitCode.CRITICAL);
@@ -223,8 +223,7 @@ class CheckCommandTest {
         assertThat(ack().code()).isEqualTo(ExitCode.USAGE);
         assertThat(ack("orders", "--fleet").code()).isEqualTo(ExitCode.USAGE);
         assertThat(ack("missing").err()).contains("no group 'missing'");
-        assertThat(hactl("ack", "orders", "--clear", "--reason=x").err()).contains("need --warning");
-        assertThat(hactl("ack", "orders", "--warning=NOPE", "--reason=x").err()).contains("no problem code 'NOPE'");
+        assertThat(hactl("ack-warning", "NOPE", "orders", "--reason=x").err()).contains("no problem code 'NOPE'");
     }
 
     @Test
@@ -236,7 +235,7 @@ class CheckCommandTest {
                 "DNS_PENDING",
                 "BACKUP_FAILED",
                 "TLS_CERTIFICATE_EXPIRING")) {
-            assertThat(hactl("ack", "--fleet", "--warning=" + code, "--reason=x")
+            assertThat(hactl("ack-warning", code, "--fleet", "--reason=x")
                             .err())
                     .contains(code + " cannot be acknowledged", "SOURCE_NOT_VERIFIED");
         }
@@ -244,7 +243,7 @@ class CheckCommandTest {
 
     private HactlResult ack(String... scope) {
         return hactl(
-                Stream.concat(Stream.of("ack", "--warning=SERVER_NOT_SUPERVISED", "--reason=known"), Stream.of(scope))
+                Stream.concat(Stream.of("ack-warning", "SERVER_NOT_SUPERVISED", "--reason=known"), Stream.of(scope))
                         .toArray(String[]::new));
     }
 }

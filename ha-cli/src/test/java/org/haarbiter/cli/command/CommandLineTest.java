@@ -80,12 +80,12 @@ class CommandLineTest {
             group shwo orders => unknown command 'shwo' (did you mean 'show'? see 'hactl help group')
             help group shwo => unknown command 'shwo' (did you mean 'show'? see 'hactl help group')
             member => missing command after 'member' (must be one of accept, remove, confirm-address)
-            ack orders --reson=x => unknown option '--reson' (did you mean '--reason'? see 'hactl help ack')
+            clear-cooldown orders --reson=x => unknown option '--reson' (did you mean '--reason'? see 'hactl help clear-cooldown')
             status --frobnicate => unknown option '--frobnicate' (see 'hactl help status')
             why a b => unexpected argument 'b' (usage: hactl why GROUP [OPTIONS])
             status @/ => unexpected argument '@/' (usage: hactl status [OPTIONS])
             group show => missing GROUP (usage: hactl group show GROUP [OPTIONS])
-            ack orders => missing --reason TEXT (usage: hactl ack [GROUP] --reason TEXT [OPTIONS])
+            clear-cooldown orders => missing --reason TEXT (usage: hactl clear-cooldown GROUP --reason TEXT [OPTIONS])
             resume --reason=x => missing GROUP or --site SITE or --fleet (usage: hactl resume (GROUP | --site
             resume orders --fleet --reason=x => give only one of GROUP, --site SITE, --fleet (usage:
             switchover --reason=x => missing GROUP or --plan FILE (usage:

@@ -737,17 +737,17 @@ class HactlTest {
     }
 
     @Test
-    void ackClearsFailoverCooldown() {
-        HactlResult early = hactl("ack", "orders", REASON);
+    void clearCooldownEndsFailoverCooldown() {
+        HactlResult early = hactl("clear-cooldown", "orders", REASON);
         assertThat(early.code()).isEqualTo(1);
-        assertThat(early.err()).contains("group 'orders' has no unacknowledged failover");
+        assertThat(early.err()).contains("group 'orders' has no cooldown to clear");
         arbiter.server("orders/db-1").state = ServerState.DEAD;
         assertThat(hactl("group", "list").out()).containsPattern("orders +mysql +degraded +db-2");
         assertThat(hactl("why", "orders").out()).contains("FAILOVER_COOLDOWN orders: ");
-        assertThat(hactl("ack", "orders", REASON).out())
-                .contains("the failovers of group 'orders' are acknowledged (1 consecutive)");
+        assertThat(hactl("clear-cooldown", "orders", REASON).out())
+                .contains("the cooldown of group 'orders' is cleared (consecutive failovers: 1)");
         assertThat(hactl("why", "orders").out()).doesNotContain("FAILOVER_COOLDOWN");
-        assertThat(hactl("log", "orders").out()).contains("failovers-acknowledged  planned work  (alice@desk)");
+        assertThat(hactl("log", "orders").out()).contains("cooldown-cleared  planned work  (alice@desk)");
     }
 
     @Test

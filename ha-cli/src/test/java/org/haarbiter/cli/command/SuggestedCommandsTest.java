@@ -84,10 +84,10 @@ class SuggestedCommandsTest {
         check("", "no proof (hactl promote --accept-data-loss overrides)", invalid);
         check("", "it is out of sync (hactl rebuild saves them)", invalid);
         check("", "it is paused (hactl resume ends it)", invalid);
-        check("", "it is paused (hactl ack shop)", invalid);
-        check("", "Run 'hactl ack shop'.", invalid);
+        check("", "it is paused (hactl clear-cooldown shop)", invalid);
+        check("", "Run 'hactl clear-cooldown shop'.", invalid);
         assertThat(invalid).hasSize(5);
-        check("", "Run 'hactl ack shop --reason ...', then 'hactl group set'.", invalid);
+        check("", "Run 'hactl clear-cooldown shop --reason ...', then 'hactl group set'.", invalid);
         check("", "no proof (hactl promote shop db2 --accept-data-loss --reason ... overrides)", invalid);
         check("", "it waits (hactl why shop says for what)", invalid);
         assertThat(invalid).hasSize(5);

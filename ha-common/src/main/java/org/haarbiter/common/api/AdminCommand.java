@@ -108,8 +108,8 @@ public sealed interface AdminCommand {
     record Rebuild(String group, String member, @Nullable String donor, long expectedEpoch, String actor, String reason)
             implements AdminCommand {}
 
-    /** Acknowledges a group's failovers. */
-    record Ack(String group, String actor, String reason) implements AdminCommand {}
+    /** Ends a group's failover cooldown, and resets its count of consecutive failovers. */
+    record ClearCooldown(String group, String actor, String reason) implements AdminCommand {}
 
     /**
      * Acknowledges a standing warning, which then has the severity {@code acknowledged}. A critical problem keeps its severity.

@@ -14,7 +14,7 @@ import java.util.Objects;
  *     name is filled in by {@link #withSubject}
  * @param message the fact and its cause, without the subject as a prefix
  * @param remedy what the operator should do; empty if the problem clears without intervention
- * @param command the arguments of the {@code hactl} command that applies the remedy, without {@code --reason}, such as {@code ack
+ * @param command the arguments of the {@code hactl} command that applies the remedy, without {@code --reason}, such as {@code clear-cooldown
  *     orders}; empty if there is none. The console offers it as a button
  */
 public record Problem(

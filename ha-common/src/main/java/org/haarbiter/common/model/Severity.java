@@ -5,7 +5,7 @@ import java.util.Locale;
 
 /** How much a {@link Problem} matters. The constants are declared in ascending order. */
 public enum Severity {
-    /** A warning that an operator has accepted with {@code hactl ack}. Only masters assign it. */
+    /** A warning that an operator has accepted with {@code hactl ack-warning}. Only masters assign it. */
     ACKNOWLEDGED,
 
     /** Affects only applications that use a feature which the arbiter cannot observe. The group still counts as healthy. */

@@ -44,7 +44,7 @@ class AdminCommandBinderTest {
 
     @Test
     void rejectionNamesFieldAndExpectedValue() throws JsonProcessingException {
-        assertRejected("{'command':'fences'}", "command: 'fences' (must be one of accept-member, ack, ");
+        assertRejected("{'command':'fences'}", "command: 'fences' (must be one of accept-member, ack-warning, ");
         assertRejected(
                 "{'command':'fence','group':'shop','actor':'me','reason':'x'}", "member: missing (required by fence)");
         assertRejected(
@@ -57,7 +57,7 @@ class AdminCommandBinderTest {
                 "{'command':'pause','durationMillis':-1,'actor':'me','reason':'x'}",
                 "durationMillis: -1 (must be a non-negative integer)");
         assertRejected(
-                "{'command':'ack','group':'a\\u0007','actor':'me','reason':'x'}",
+                "{'command':'clear-cooldown','group':'a\\u0007','actor':'me','reason':'x'}",
                 "group: must be at most 1000 characters");
         assertRejected("{'command':'evacuate','actor':'me','reason':'x'}", "site: missing (required by evacuate)");
         assertRejected(

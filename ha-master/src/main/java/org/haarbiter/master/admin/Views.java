@@ -432,7 +432,7 @@ public final class Views {
         if (found == null) {
             return problem;
         }
-        String command = "ack " + (scope.isEmpty() ? "--fleet" : scope) + " --warning " + problem.code() + " --clear";
+        String command = "ack-warning " + problem.code() + " " + (scope.isEmpty() ? "--fleet" : scope) + " --clear";
         return Remedy.run("To see it as a warning again", command)
                 .precededBy(Problem.withPeriod("Acknowledged by " + found.actor() + ": " + found.reason()))
                 .problem(problem.code(), Severity.ACKNOWLEDGED, problem.message())

@@ -324,7 +324,7 @@ class StateCodecTest {
                         new Detection(1_500, true),
                         details,
                         12),
-                new FleetEntries.FailoversAcknowledged("g", "me", "seen", 12),
+                new FleetEntries.CooldownCleared("g", "me", "seen", 12),
                 new SwitchEntries.CatchUpStarted(
                         "g",
                         3,

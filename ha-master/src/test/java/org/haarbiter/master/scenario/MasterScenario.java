@@ -94,7 +94,7 @@ final class MasterScenario {
     private static final String VERBS =
             "config, leader, step-down, partition, peer-report, steady, heartbeat, send, deliver, converge, wait, stall,"
                     + " commit, fail, replay, dns-verified, sources, promote, switchover, failover, rebuild, accept, remove, demote, pause,"
-                    + " resume, policy, ack, adopt, plan, release, delete, schedule, confirm, unschedule, fence,"
+                    + " resume, policy, clear-cooldown, adopt, plan, release, delete, schedule, confirm, unschedule, fence,"
                     + " unfence, rebuilds, drills, drill, traffic-class, hook, site, downtime, downtime-end, why, show, outage, report, restart,"
                     + " restart-without-log, apply, backup, restore, new-secret, dns-repair, truncation, problems, dns, resolved";
 
@@ -197,7 +197,7 @@ final class MasterScenario {
                     "pause",
                     "resume",
                     "policy",
-                    "ack",
+                    "clear-cooldown",
                     "delete" -> runCommand(line);
             case "adopt" ->
                 submit(
@@ -749,7 +749,7 @@ final class MasterScenario {
         if (args.size() != (needsArgument ? 1 : 0) && !(allowsArgument && args.size() == 1)) {
             throw line.error(
                     "must be promote MEMBER [--accept-data-loss], switchover [MEMBER], failover [MEMBER] [--accept-data-loss], demote MEMBER, rebuild MEMBER, remove MEMBER, policy DURABILITY,"
-                            + " delete, ack, pause [fleet] [for MILLIS] or resume [fleet]");
+                            + " delete, clear-cooldown, pause [fleet] [for MILLIS] or resume [fleet]");
         }
         AdminCommand command = switch (line.verb()) {
             case "promote" -> new AdminCommand.Promote(group, args.get(0), acceptDataLoss, 0, "ann", reason);
@@ -781,7 +781,7 @@ final class MasterScenario {
                         reason);
             case "pause" -> new AdminCommand.Pause(group.isEmpty() ? null : group, null, durationMillis, "ann", reason);
             case "delete" -> new AdminCommand.DeleteGroup(group, "ann", reason);
-            case "ack" -> new AdminCommand.Ack(group, "ann", reason);
+            case "clear-cooldown" -> new AdminCommand.ClearCooldown(group, "ann", reason);
             default -> new AdminCommand.Resume(group.isEmpty() ? null : group, null, "ann", reason);
         };
         submit(currentLeader, command);

@@ -180,7 +180,7 @@ public final class ApplicationsBench implements Callable<Integer> {
     private SqlServer awaitHealthy() throws IOException {
         cluster.recover(TIMEOUT);
         // Ends the cooldown. This is rejected if there is none.
-        cluster.api().tryCommand(new AdminCommand.Ack(TestCluster.GROUP, "bench", "the next run"));
+        cluster.api().tryCommand(new AdminCommand.ClearCooldown(TestCluster.GROUP, "bench", "the next run"));
         cluster.api().awaitStable();
         return cluster.awaitSteady(TIMEOUT);
     }

@@ -51,7 +51,7 @@ public final class CommandTable {
             onGroup(AdminCommand.RemoveMember.class, MemberCommands::removeMember),
             onGroup(AdminCommand.ConfirmAddresses.class, AddressCommands::confirm)
                     .checking(CommandArguments::moves),
-            onGroup(AdminCommand.Ack.class, CommandValidator::acknowledge),
+            onGroup(AdminCommand.ClearCooldown.class, CommandValidator::clearCooldown),
             onSnapshot(AdminCommand.AckWarning.class, CommandValidator::acknowledgeWarning),
             onState(AdminCommand.Undo.class, (state, command, millis) -> ChangeCommands.rejectUndo(state, command)),
             onState(AdminCommand.MarkRelease.class, ChangeCommands::mark).checking(ChangeCommands::checkMarker),

@@ -98,15 +98,15 @@ public final class CommandValidator {
                                         : " for " + DurationFormat.exact(command.durationMillis())));
     }
 
-    static CommandOutcome acknowledge(GroupSnapshot snapshot, Group group, AdminCommand command) {
+    static CommandOutcome clearCooldown(GroupSnapshot snapshot, Group group, AdminCommand command) {
         int failovers = group.history().consecutiveFailovers().count();
         return failovers == 0
-                ? CommandOutcome.rejected("group '" + group.name() + "' has no unacknowledged failover")
+                ? CommandOutcome.rejected("group '" + group.name() + "' has no cooldown to clear")
                 : CommandOutcome.accepted(
-                        new FleetEntries.FailoversAcknowledged(
+                        new FleetEntries.CooldownCleared(
                                 group.name(), command.actor(), command.reason(), snapshot.timestampMillis()),
-                        "the failovers of group '" + group.name() + "' are acknowledged (" + failovers
-                                + " consecutive)");
+                        "the cooldown of group '" + group.name() + "' is cleared (consecutive failovers: " + failovers
+                                + ")");
     }
 
     static CommandOutcome acknowledgeWarning(GroupSnapshot snapshot, AdminCommand.AckWarning command) {

@@ -335,7 +335,7 @@ final class SwitchCommands {
             blocker = ShardRules.drillBlocker(snapshot);
         }
         if (blocker == null && snapshot.cooldownRemainingMillis(Trigger.PRIMARY_HUNG) > 0) {
-            blocker = "it is in failover cooldown (hactl ack " + group.name() + " --reason ... clears it)";
+            blocker = "it is in failover cooldown (hactl clear-cooldown " + group.name() + " --reason ... clears it)";
         }
         return blocker != null
                 ? CommandOutcome.rejected("group '" + group.name() + "' would not fail over now: " + blocker)

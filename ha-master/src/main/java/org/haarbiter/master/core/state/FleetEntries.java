@@ -175,9 +175,9 @@ public final class FleetEntries {
         }
     }
 
-    /** An operator has acknowledged the group's failovers, which clears the cooldown. */
-    @LogEntry.Kind("failovers-acknowledged")
-    public record FailoversAcknowledged(String group, String actor, String reason, long timestampMillis)
+    /** An operator has cleared the group's failover cooldown. */
+    @LogEntry.Kind("cooldown-cleared")
+    public record CooldownCleared(String group, String actor, String reason, long timestampMillis)
             implements OfGroup {
         @Override
         public @Nullable GroupChange change(Group current, ClusterState state, long index) {

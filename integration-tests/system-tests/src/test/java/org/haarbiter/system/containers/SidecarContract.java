@@ -100,7 +100,7 @@ abstract class SidecarContract {
 
     /** The command is rejected if there is no cooldown, as after a hang or a partition. */
     void endCooldown() throws IOException {
-        stack().api().tryCommand(new AdminCommand.Ack(stack().group(), "test", "before the next fault"));
+        stack().api().tryCommand(new AdminCommand.ClearCooldown(stack().group(), "test", "before the next fault"));
     }
 
     /** The steps of "Replace a member's data" in docs/how-to/containers.md. */

@@ -42,7 +42,7 @@ class RepeatedFailoverIT {
                 earlyAck = ack(cluster);
             }
             assertThat(earlyAck.exitCode()).isEqualTo(1);
-            assertThat(earlyAck.combined()).contains("no unacknowledged failover");
+            assertThat(earlyAck.combined()).contains("no cooldown to clear");
 
             SqlServer firstPrimary = cluster.awaitSteady(TIMEOUT);
             firstPrimary.kill9();
@@ -62,7 +62,7 @@ class RepeatedFailoverIT {
                             TIMEOUT,
                             g -> g.problems().stream()
                                     .anyMatch(p -> p.code() == ProblemCode.FAILOVER_BLOCKED
-                                            && p.command().equals("ack " + TestCluster.GROUP)));
+                                            && p.command().equals("clear-cooldown " + TestCluster.GROUP)));
             assertThat(waiting.epoch()).isEqualTo(afterFailover.epoch());
             assertThat(waiting.state()).isEqualTo("down");
 
@@ -84,6 +84,6 @@ class RepeatedFailoverIT {
     }
 
     private static CommandOutput ack(TestCluster cluster) throws Exception {
-        return HactlRunner.capture(cluster, "ack", TestCluster.GROUP, "--reason", "the hosts are being checked");
+        return HactlRunner.capture(cluster, "clear-cooldown", TestCluster.GROUP, "--reason", "the hosts are being checked");
     }
 }

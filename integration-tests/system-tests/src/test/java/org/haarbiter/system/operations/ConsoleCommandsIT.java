@@ -340,7 +340,7 @@ class ConsoleCommandsIT {
         server(newPrimary).restart();
         navigate(GROUP_PAGE + "/switches/7");
         browser.await(".summary", "the process of " + newPrimary + " has exited");
-        runCommand("ack", "");
+        runCommand("clear-cooldown", "");
         browser.await("main td", "switch-completed");
         browser.assertUsable("a switch");
         assertThat(browser.printedPageCount()).as("printed pages").isEqualTo(1);

@@ -213,7 +213,7 @@ class GoToProductionIT {
 
     private void replay(String name, int maxPages, Action action) throws Exception {
         // Real faults are hours apart, so no cooldown would apply.
-        fleet.hosts.host("m-1").run("hactl ack orders --reason test");
+        fleet.hosts.host("m-1").run("hactl clear-cooldown orders --reason test");
         System.out.println(Instant.now() + " " + name);
         action.run();
         System.out.println("  longest pause: " + fleet.awaitSettled() + " ms");

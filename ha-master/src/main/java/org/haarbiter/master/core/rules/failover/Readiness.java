@@ -58,7 +58,7 @@ public record Readiness(
             return null;
         }
         ConsecutiveFailovers failovers = snapshot.adopted().history().consecutiveFailovers();
-        return Remedy.run("To clear the cooldown", "ack " + snapshot.name())
+        return Remedy.run("To clear the cooldown", "clear-cooldown " + snapshot.name())
                 .problem(
                         ProblemCode.FAILOVER_COOLDOWN,
                         Severity.WARNING,
