@@ -1,10 +1,10 @@
 package org.haarbiter.agent.daemon;
 
+import org.haarbiter.common.os.ClassPreloader;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
-import java.net.URISyntaxException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -12,7 +12,6 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.locks.LockSupport;
-import java.util.jar.JarFile;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.os.DaemonThreads;
 
@@ -52,8 +51,11 @@ final class AgentCdsTrainingMain {
                  server: {socket: none.sock, data-directory: data, credentials-file: credentials.yaml,
                           replication-credentials-file: credentials.yaml}}
                 """.formatted(freePort(), agentPort, agentPort, metricsPort));
-        loadClassesFromJarOf(AgentCdsTrainingMain.class);
-        loadClassesFromJarOf(HostPort.class);
+        // Most classes are needed only once a server responds. Libraries are left out, because the entire archive
+        // counts toward an agent's memory: the Redis and Elasticsearch clients added 8 MB.
+        for (Class<?> type : List.of(AgentCdsTrainingMain.class, HostPort.class)) {
+            ClassPreloader.loadFromJarOf(type, entry -> UNARCHIVED_PACKAGES.stream().noneMatch(entry::startsWith));
+        }
         DaemonThreads.create("cds-training-exit", () -> exitWhenReady(metricsPort))
                 .start();
         AgentMain.main(new String[] {"--config", file.toString()});
@@ -62,30 +64,6 @@ final class AgentCdsTrainingMain {
     private static int freePort() throws IOException {
         try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
             return socket.getLocalPort();
-        }
-    }
-
-    /**
-     * Loads this program's classes from the jar of the given class; most are needed only once a server responds.
-     * Library classes are excluded because the entire archive counts toward an agent's memory: the Redis and
-     * Elasticsearch clients added 8 MB.
-     */
-    private static void loadClassesFromJarOf(Class<?> type)
-            throws IOException, URISyntaxException, ClassNotFoundException {
-        Path jar =
-                Path.of(type.getProtectionDomain().getCodeSource().getLocation().toURI());
-        try (JarFile file = new JarFile(jar.toFile())) {
-            for (String entry : file.stream().map(Object::toString).toList()) {
-                if (entry.endsWith(".class")
-                        && !entry.endsWith("-info.class")
-                        && UNARCHIVED_PACKAGES.stream().noneMatch(entry::startsWith)) {
-                    Class.forName(
-                            entry.substring(0, entry.length() - ".class".length())
-                                    .replace('/', '.'),
-                            false,
-                            type.getClassLoader());
-                }
-            }
         }
     }
 

@@ -1,5 +1,6 @@
 package org.haarbiter.master.daemon;
 
+import java.util.concurrent.CountDownLatch;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import io.prometheus.client.CollectorRegistry;
 import java.io.IOException;
@@ -128,6 +129,7 @@ public final class MasterNode implements AutoCloseable {
     private final FatalErrorListener fatalErrors;
     private final SystemdNotifier systemd;
     private final StateCodec codec = new StateCodec();
+    private final CountDownLatch warmedUp = new CountDownLatch(1);
     private final MasterMetrics metrics;
     private final AuditFile audit;
     private final AuditHistory history;
@@ -546,8 +548,14 @@ public final class MasterNode implements AutoCloseable {
                             .run(WARMUP_SWITCHES, WARMUP_PAUSE);
                     LOG.info("warm-up simulated {} switches in memory, {} completed", WARMUP_SWITCHES, completed);
                     Niceness.deprioritizeCompilerThreads();
+                    warmedUp.countDown();
                 })
                 .start();
+    }
+
+    /** Blocks until the warm-up that {@link #start} began has completed. */
+    void awaitWarmup() throws InterruptedException {
+        warmedUp.await();
     }
 
     /** The audit history in this master's files. */

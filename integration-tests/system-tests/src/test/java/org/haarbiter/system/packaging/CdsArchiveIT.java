@@ -20,13 +20,13 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Installing the master package starts three temporary masters as the user who can read the real master's key. */
+/** Installing the master package starts a temporary master as the user who can read the real master's key. */
 @Tag("packages")
 class CdsArchiveIT {
     private static final Pattern ADMIN_PORT = Pattern.compile("admin: \"127.0.0.1:([0-9]+)\"");
 
     @Test
-    void trainingMastersRejectOtherLocalUsers(@TempDir Path workDir) throws Exception {
+    void trainingMasterRejectsOtherLocalUsers(@TempDir Path workDir) throws Exception {
         Path archive = workDir.resolve("ha-master.jsa");
         Path log = workDir.resolve("log");
         Process script = new ProcessBuilder(Checkout.launcher("archive-classes.sh"), archive.toString())
@@ -46,12 +46,12 @@ class CdsArchiveIT {
         assertThat(responses).isNotEmpty().noneMatch(response -> response.startsWith("HTTP/1.1 200"));
     }
 
-    /** The start of the first master's response, or null if it is not listening. */
+    /** The start of the master's response, or null if it is not listening. */
     private static @Nullable String requestWithoutTls(Process script) {
         Path settings = script.descendants()
                 .flatMap(process -> process.info().arguments().stream().flatMap(Arrays::stream))
-                .filter(argument -> argument.endsWith("m1/ha-master.yaml"))
-                .map(Path::of)
+                .filter(argument -> argument.endsWith("/master"))
+                .map(directory -> Path.of(directory, "ha-master.yaml"))
                 .findAny()
                 .orElse(null);
         try {

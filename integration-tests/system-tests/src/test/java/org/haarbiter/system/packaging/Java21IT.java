@@ -91,7 +91,7 @@ class Java21IT {
         }
     }
 
-    /** Links the build into a directory that has its own CDS archives. Three masters with TLS elect a leader while they are created. */
+    /** Links the build into a directory that has its own CDS archives. A master with TLS becomes the leader while they are created. */
     private void install() throws IOException, InterruptedException {
         Path scripts = Files.createDirectories(home.resolve("scripts"));
         for (String name :

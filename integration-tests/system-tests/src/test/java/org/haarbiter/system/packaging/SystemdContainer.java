@@ -186,7 +186,7 @@ final class SystemdContainer implements AutoCloseable {
     }
 
     /**
-     * Makes dpkg omit the script that creates the master's CDS archive, which takes 30 s of CPU time and saves 2 s at each start. The package
+     * Makes dpkg omit the script that creates the master's CDS archive, which takes longer than it saves here. The package
      * installs without it. {@link SystemdIT} and {@link ReleasePackagesIT} install it unchanged.
      */
     void skipMasterClassArchive() throws IOException {
