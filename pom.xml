@@ -65,7 +65,8 @@
     <package.second-tool>none</package.second-tool>
     <package.samples>none</package.samples>
     <package.more-samples>none</package.more-samples>
-    <package.keepalived-samples>none</package.keepalived-samples>
+    <package.server-samples>none</package.server-samples>
+    <package.routing-samples>none</package.routing-samples>
     <package.rpm-requires>coreutils</package.rpm-requires>
     <package.tree>${project.build.directory}/${package.name}-${package.version}/${package.name}-${package.version}</package.tree>
     <!-- Container images, with the profile images; scripts/build-images.sh. -->

@@ -10,9 +10,8 @@
   <properties>
     <package.component>agent</package.component>
     <package.tool>archive-classes.sh</package.tool>
-    <package.samples>m*.c*f</package.samples>
-    <package.more-samples>haproxy.cfg</package.more-samples>
-    <package.keepalived-samples>keepalived-*.conf</package.keepalived-samples>
+    <package.server-samples>*</package.server-samples>
+    <package.routing-samples>*</package.routing-samples>
   </properties>
 
   <dependencies>

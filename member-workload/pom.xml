@@ -11,8 +11,6 @@
     <package.component>member</package.component>
     <package.command>member</package.command>
     <package.command-directory>bin</package.command-directory>
-    <package.samples>member*</package.samples>
-    <package.more-samples>nginx-*.conf</package.more-samples>
     <flyway.version>13.13.0</flyway.version>
     <opentelemetry.version>1.68.0</opentelemetry.version>
   </properties>

@@ -4,7 +4,9 @@
 # It replaces the official images' entry points, which cannot initialize a server that starts read-only.
 # APP_PASSWORD is the password of the account 'app'. /run/credentials has the other passwords, ca.crt, and $HOSTNAME.crt with its key.
 set -euo pipefail
-conf=/etc/ha-arbiter
+# Compose mounts all of conf. A Kubernetes ConfigMap has no directories.
+conf=/etc/ha-arbiter/servers
+[ -d "$conf" ] || conf=/etc/ha-arbiter
 data=/var/lib/mysql
 ca=/run/credentials/ca.crt
 own=/run/credentials/$HOSTNAME
@@ -75,7 +77,7 @@ case ${1:-} in
     # The lock of a killed server may name a pid that another process has now.
     rm -f "$data/mysql.sock.lock"
     [ "$option" = --initialize-only ] || await_agent
-    start mysqld --defaults-file="$conf/mysql-fenced.cnf" "${sql_options[@]}" --server-id="$(server_id)" --secure-file-priv=NULL --mysqlx=OFF
+    start mysqld --defaults-file="$conf/servers/mysql-fenced.cnf" "${sql_options[@]}" --server-id="$(server_id)" --secure-file-priv=NULL --mysqlx=OFF
     ;;
   mariadb)
     if is_new; then
@@ -87,7 +89,7 @@ case ${1:-} in
       } | mariadbd --no-defaults --bootstrap --datadir="$data"
       rm "$data/.initializing"
     fi
-    start mariadbd --defaults-file="$conf/mariadb-fenced.cnf" "${sql_options[@]}" --server-id="$(server_id)" --secure-file-priv=/usr/share
+    start mariadbd --defaults-file="$conf/servers/mariadb-fenced.cnf" "${sql_options[@]}" --server-id="$(server_id)" --secure-file-priv=/usr/share
     ;;
   redis)
     umask 077

@@ -33,8 +33,24 @@
       <fileMode>0644</fileMode><directoryMode>0755</directoryMode>
     </fileSet>
     <fileSet>
+      <directory>${maven.multiModuleProjectDirectory}/conf/${package.component}</directory><outputDirectory>samples</outputDirectory>
+      <includes><include>${package.command}*</include><include>*.conf</include></includes>
+      <excludes><exclude>*-credentials.yaml</exclude><exclude>*.token</exclude></excludes>
+      <fileMode>0644</fileMode><directoryMode>0755</directoryMode>
+    </fileSet>
+    <fileSet>
+      <directory>${maven.multiModuleProjectDirectory}/conf/servers</directory><outputDirectory>samples</outputDirectory>
+      <includes><include>${package.server-samples}</include></includes>
+      <fileMode>0644</fileMode><directoryMode>0755</directoryMode>
+    </fileSet>
+    <fileSet>
+      <directory>${maven.multiModuleProjectDirectory}/conf/routing</directory><outputDirectory>samples</outputDirectory>
+      <includes><include>${package.routing-samples}</include></includes>
+      <fileMode>0644</fileMode><directoryMode>0755</directoryMode>
+    </fileSet>
+    <fileSet>
       <directory>${maven.multiModuleProjectDirectory}/conf</directory><outputDirectory>samples</outputDirectory>
-      <includes><include>ha-${package.component}*.yaml</include><include>ha-${package.component}*.conf</include><include>${package.samples}</include><include>${package.more-samples}</include><include>${package.keepalived-samples}</include></includes>
+      <includes><include>${package.samples}</include><include>${package.more-samples}</include></includes>
       <fileMode>0644</fileMode><directoryMode>0755</directoryMode>
     </fileSet>
     <fileSet>

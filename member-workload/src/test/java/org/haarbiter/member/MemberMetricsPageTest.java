@@ -72,7 +72,7 @@ class MemberMetricsPageTest {
 
     @Test
     void alertsUseExportedMetricsAndLabels() throws IOException {
-        String nginx = Files.readString(CONF.resolve("nginx-between-centres.conf"));
+        String nginx = Files.readString(CONF.resolve("member/nginx-between-centres.conf"));
         assertThat(findAll("alert: .*\n +expr: (.*)", rules())).isNotEmpty().allSatisfy(expression -> {
             List<String> labels = new ArrayList<>(List.of("job", "instance"));
             for (String name : findAll("(member_\\w+?)(?:_count)?\\b", expression)) {

@@ -52,7 +52,7 @@ final class AgentJoin {
             "--no-wait",
             "--dry-run");
 
-    /** As conf/ha-agent-virtual-ip.conf, which gives the reasons. */
+    /** As conf/agent/ha-agent-virtual-ip.conf, which gives the reasons. */
     static final String VIRTUAL_IP_DROP_IN = """
             [Unit]
             Wants=network-online.target

@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  * @param mainFile the last option file that the server reads by default. It is checked at each use, because a reboot can free its name
  * @param section the option group of this server
  * @param dataDirectory the server's data directory
- * @param hooksDropIn where the equivalent of {@code conf/mysql-start.conf} and {@code conf/mysql-stop.conf} goes; null for MariaDB
+ * @param hooksDropIn where the equivalent of {@code conf/servers/mysql-start.conf} and {@code conf/servers/mysql-stop.conf} goes; null for MariaDB
  */
 record SqlConfigInstaller(
         AgentLayout layout,

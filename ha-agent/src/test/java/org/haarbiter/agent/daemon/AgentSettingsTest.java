@@ -158,7 +158,7 @@ class AgentSettingsTest {
     @ParameterizedTest
     @ValueSource(strings = {"ha-agent.yaml", "ha-agent-redis.yaml", "ha-agent-elasticsearch.yaml"})
     void samplesIncludeHealthAddress(String sample) throws IOException {
-        String line = Files.readString(Path.of("../conf", sample))
+        String line = Files.readString(Path.of("../conf/agent", sample))
                 .lines()
                 .filter(l -> l.startsWith("#health:"))
                 .findFirst()
@@ -214,7 +214,7 @@ class AgentSettingsTest {
     /** The samples list every key; paths and credentials are placeholders. */
     @Test
     void readsRedisSample() throws IOException {
-        String sample = Files.readString(Path.of("../conf/ha-agent-redis.yaml"))
+        String sample = Files.readString(Path.of("../conf/agent/ha-agent-redis.yaml"))
                 .replace(
                         "/etc/ha-arbiter/agent-credentials.yaml",
                         directory.resolve("agent.yaml").toString())
@@ -228,7 +228,7 @@ class AgentSettingsTest {
 
     @Test
     void readsRedisClusterSampleAndRejectsHostName() throws IOException {
-        String sample = Files.readString(Path.of("../conf/ha-agent-redis-cluster.yaml"))
+        String sample = Files.readString(Path.of("../conf/agent/ha-agent-redis-cluster.yaml"))
                 .replace(
                         "/etc/ha-arbiter/agent-credentials.yaml",
                         directory.resolve("agent.yaml").toString());
@@ -243,7 +243,7 @@ class AgentSettingsTest {
 
     @Test
     void readsElasticsearchSampleAndValidatesAliases() throws IOException {
-        String sample = Files.readString(Path.of("../conf/ha-agent-elasticsearch.yaml"));
+        String sample = Files.readString(Path.of("../conf/agent/ha-agent-elasticsearch.yaml"));
         Path file = directory.resolve("sample.yaml");
         Files.writeString(file, sample);
         AgentSettings settings = AgentSettings.read(file);

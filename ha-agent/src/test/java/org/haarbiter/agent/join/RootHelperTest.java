@@ -56,7 +56,7 @@ class RootHelperTest {
     void acceptsTheSampleSettings() throws Exception {
         mainFile("");
         for (String sample : List.of("mysql", "mariadb")) {
-            assertThat(configure(Files.readString(Path.of("../conf", sample + "-fenced.cnf"))
+            assertThat(configure(Files.readString(Path.of("../conf/servers", sample + "-fenced.cnf"))
                             .replaceAll("(?m)^\\[.*", "")))
                     .isEqualTo("ok");
         }

@@ -19,12 +19,12 @@ class SettingsPageTest {
     @ParameterizedTest
     @ValueSource(
             strings = {
-                "ha-master.yaml",
-                "ha-master-shared.yaml",
-                "ha-agent.yaml",
-                "ha-agent-redis.yaml",
-                "ha-agent-redis-cluster.yaml",
-                "ha-agent-elasticsearch.yaml"
+                "master/ha-master.yaml",
+                "master/ha-master-shared.yaml",
+                "agent/ha-agent.yaml",
+                "agent/ha-agent-redis.yaml",
+                "agent/ha-agent-redis-cluster.yaml",
+                "agent/ha-agent-elasticsearch.yaml"
             })
     void samplesUseOnlyDocumentedKeys(String sample) throws IOException {
         assertThat(SettingsPage.documentedKeys()).containsAll(SettingsPage.keysOf(Path.of("..", "conf", sample)));

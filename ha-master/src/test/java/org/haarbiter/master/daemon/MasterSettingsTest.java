@@ -129,7 +129,7 @@ class MasterSettingsTest {
 
     @Test
     void sampleFileIsValid() throws IOException {
-        MasterSettings settings = MasterSettings.read(Path.of("..", "conf", "ha-master.yaml"));
+        MasterSettings settings = MasterSettings.read(Path.of("..", "conf", "master", "ha-master.yaml"));
 
         assertThat(settings.masters()).containsOnlyKeys("m1", "m2", "m3");
         assertThat(settings.security().tls()).isNotNull();
@@ -276,7 +276,7 @@ class MasterSettingsTest {
 
     @Test
     void tlsSampleIsValid() throws IOException {
-        String sample = Files.readString(Path.of("..", "conf", "ha-master.yaml"));
+        String sample = Files.readString(Path.of("..", "conf", "master", "ha-master.yaml"));
         MasterSettings settings =
                 read(MASTERS, "m1", sample.substring(sample.indexOf("\ntls:")).replaceAll("(?m)^  # ", "  "));
 
@@ -291,7 +291,7 @@ class MasterSettingsTest {
     }
 
     private static String sharedSample() throws IOException {
-        return Files.readString(Path.of("..", "conf", "ha-master-shared.yaml")) + "\n";
+        return Files.readString(Path.of("..", "conf", "master", "ha-master-shared.yaml")) + "\n";
     }
 
     private static String sample(String provider) throws IOException {

@@ -22,7 +22,7 @@ import org.haarbiter.member.core.ShardMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The settings from {@code conf/member.yaml}.
+ * The settings from {@code conf/member/member.yaml}.
  *
  * @param listen the service's listen address
  * @param tls the service's certificate; null for plain HTTP

@@ -39,7 +39,7 @@ public record MigrationSettings(
 
     private static final Pattern SQL = Pattern.compile("(?s).+");
 
-    /** The statements that adapt the service to a legacy schema; conf/member-migration.yaml describes each. */
+    /** The statements that adapt the service to a legacy schema; conf/member/member-migration.yaml describes each. */
     public enum Query {
         COUNT_MEMBERS(""),
         SELECT_PAGE(":after :limit"),

@@ -35,7 +35,7 @@ class MemberSettingsTest {
 
     @Test
     void sampleHasSixteenShardsInTwoGroups() throws Exception {
-        MemberSettings settings = read(Files.readString(Path.of("..", "conf", "member.yaml")));
+        MemberSettings settings = read(Files.readString(Path.of("..", "conf", "member", "member.yaml")));
         assertThat(settings.shards().shards())
                 .hasSize(16)
                 .contains(new Shard("members-00", "member_0"), new Shard("members-01", "member_7"));
@@ -44,7 +44,7 @@ class MemberSettingsTest {
 
     @Test
     void checkCommandValidatesSettingsWithoutServers() throws Exception {
-        String sample = Files.readString(Path.of("..", "conf", "member.yaml"));
+        String sample = Files.readString(Path.of("..", "conf", "member", "member.yaml"));
         assertThat(read(sample + "log: {format: json}\n").log().format()).isEqualTo(LogFormat.JSON);
         Path file = directory.resolve("checked.yaml");
         Files.writeString(file, sample);
@@ -62,7 +62,7 @@ class MemberSettingsTest {
             writeCredentials(caller + ".token");
             Files.writeString(directory.resolve(caller + ".token"), "the-token-of-" + caller);
         }
-        String sample = Files.readString(Path.of("..", "conf", "member-fleet.yaml"));
+        String sample = Files.readString(Path.of("..", "conf", "member", "member-fleet.yaml"));
         assertThatThrownBy(() -> read(sample)).hasMessageContaining("ca.crt (must be a readable file");
         MemberSettings settings = read(sample.replace("ca-file: ca.crt", ""));
         assertThat(settings.shards().shards())

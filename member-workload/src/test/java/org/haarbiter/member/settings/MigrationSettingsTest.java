@@ -24,7 +24,7 @@ class MigrationSettingsTest {
             Path file = Files.writeString(directory.resolve(name), "user: member\npassword: x\n");
             Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rw-------"));
         }
-        String text = edit.apply(Files.readString(Path.of("..", "conf", sample)));
+        String text = edit.apply(Files.readString(Path.of("..", "conf", "member", sample)));
         return MemberSettings.read(Files.writeString(directory.resolve(sample), text));
     }
 

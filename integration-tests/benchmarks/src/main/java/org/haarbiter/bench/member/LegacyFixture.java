@@ -16,7 +16,7 @@ public final class LegacyFixture implements AutoCloseable {
     /** The members up to this ID get untidy accounts from {@link #addUntidyData}. */
     public static final int UNTIDY_MEMBERS = 7;
 
-    private static final Path CONF = Checkout.root().resolve("conf");
+    private static final Path CONF = Checkout.root().resolve("conf/member");
     private static final String PASSWORD = "secret-legacy";
 
     private final Path directory = WorkDirectories.createTemporary("ha-arbiter-postgres-");

@@ -234,14 +234,14 @@ class MysqlEngineIT extends SqlContract {
         assertThat(rows(newAgent)).isEqualTo(rows(nodes.get(1)));
     }
 
-    /** On shutdown the server acknowledges all waiting commits, unless conf/mysql-stop.conf intervenes first. */
+    /** On shutdown the server acknowledges all waiting commits, unless conf/servers/mysql-stop.conf intervenes first. */
     @Test
     void stoppingPrimaryAcknowledgesNoUnreplicatedWrite() throws Exception {
         startLosslessGroup(2);
         EngineNode<SqlServer> primary = nodes.get(0);
         nodes.get(1).engine.seal(EngineNode.TIMEOUT);
         primary.await("no sync replica", obs -> obs.syncReplicas() == 0);
-        String unit = Files.readString(Path.of("../../conf/mysql-stop.conf"));
+        String unit = Files.readString(Path.of("../../conf/servers/mysql-stop.conf"));
         Matcher statement = Pattern.compile("(?m)^ExecStop=.* -e \"(.*)\"$").matcher(unit);
         assertThat(statement.find()).isTrue();
         try (ConcurrentWriters<SqlServer> writers = new ConcurrentWriters<>(primary, 4, 1)) {

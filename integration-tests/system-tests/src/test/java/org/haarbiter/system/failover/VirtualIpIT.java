@@ -298,7 +298,7 @@ class VirtualIpIT {
     @Order(9)
     void keepalivedMovesAddressToHostThatPassesHealthCheck() throws Exception {
         String keepalived = ServerBinaries.onPath("keepalived").toString();
-        Path samples = Checkout.root().resolve("conf");
+        Path samples = Checkout.root().resolve("conf/routing");
         CommandOutput lvs = run(
                 "lb-1",
                 keepalived,

@@ -21,7 +21,7 @@ import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.server.HaproxyServer;
 import org.haarbiter.testkit.server.TestAccount;
 
-/** A real HAProxy with conf/haproxy.cfg in front of a group of three SQL servers. Not thread-safe. */
+/** A real HAProxy with conf/routing/haproxy.cfg in front of a group of three SQL servers. Not thread-safe. */
 final class HaproxyFixture implements AutoCloseable {
     static final String WRITE_BACKEND = "orders-write";
     static final String READ_BACKEND = "orders-read";

@@ -327,7 +327,7 @@ class MemberApiIT {
     @Order(5)
     void nginxLimitsOnlyOtherCentres() throws Exception {
         Path directory = Files.createDirectory(RESOURCES.workDir().resolve("nginx"));
-        String shipped = Files.readString(Checkout.root().resolve("conf/nginx-between-centres.conf"))
+        String shipped = Files.readString(Checkout.root().resolve("conf/member/nginx-between-centres.conf"))
                 // This test's service has no TLS.
                 .replaceAll("(?m)^ +(proxy_)?ssl_.*", "")
                 .replace(" ssl;", ";")

@@ -85,10 +85,10 @@ class GettingStartedIT {
     @Test
     void mysqlTutorialWorks() throws Exception {
         Map<String, String> noOverrides = Map.of();
-        runTutorial("mysql", conf("ha-agent.yaml"), noOverrides, (workDir, specs) -> {
+        runTutorial("mysql", conf("agent/ha-agent.yaml"), noOverrides, (workDir, specs) -> {
             List<SqlServer> servers = new ArrayList<>();
             for (ServerSpec spec : specs) {
-                servers.add(startSqlServer(new MysqlServer(spec), spec, conf("mysql-fenced.cnf") + SMALL_MYSQL_CONFIG));
+                servers.add(startSqlServer(new MysqlServer(spec), spec, conf("servers/mysql-fenced.cnf") + SMALL_MYSQL_CONFIG));
             }
             return setUpReplication(servers, section("On MySQL", "On MariaDB"));
         });
@@ -96,13 +96,13 @@ class GettingStartedIT {
 
     @Test
     void mariadbTutorialWorks() throws Exception {
-        runTutorial("mariadb", conf("ha-agent.yaml"), Map.of("engine", "mariadb"), (workDir, specs) -> {
+        runTutorial("mariadb", conf("agent/ha-agent.yaml"), Map.of("engine", "mariadb"), (workDir, specs) -> {
             List<SqlServer> servers = new ArrayList<>();
             for (ServerSpec spec : specs) {
                 servers.add(startSqlServer(
                         new MariadbServer(spec),
                         spec,
-                        conf("mariadb-fenced.cnf") + "innodb_buffer_pool_size=32M\ninnodb_log_file_size=64M\n"));
+                        conf("servers/mariadb-fenced.cnf") + "innodb_buffer_pool_size=32M\ninnodb_log_file_size=64M\n"));
             }
             return setUpReplication(servers, section("On MariaDB", "3. **Start the master.**"));
         });
@@ -110,7 +110,7 @@ class GettingStartedIT {
 
     @Test
     void redisTutorialWorks() throws Exception {
-        runTutorial("redis", conf("ha-agent-redis.yaml"), Map.of("group", GROUP), (workDir, specs) -> {
+        runTutorial("redis", conf("agent/ha-agent-redis.yaml"), Map.of("group", GROUP), (workDir, specs) -> {
             StringBuilder settings = new StringBuilder();
             String page = tutorial("redis");
             for (String line : page.substring(0, page.indexOf("3. **Start the master.**"))
@@ -182,7 +182,7 @@ class GettingStartedIT {
                         "ha-agent",
                         workDir.resolve("agent-" + cluster.name()),
                         withValues(
-                                conf("ha-agent-elasticsearch.yaml"),
+                                conf("agent/ha-agent-elasticsearch.yaml"),
                                 Map.of(
                                         "member",
                                         cluster.name(),
@@ -498,7 +498,7 @@ class GettingStartedIT {
 
     /** The master sample, adapted to a single master without a DNS zone. */
     private static String masterSettings() throws IOException {
-        String sample = conf("ha-master.yaml");
+        String sample = conf("master/ha-master.yaml");
         String masterLine = "  m1: {raft: \"127.0.64.9:7101\", agents: \"127.0.64.9:7201\", admin: \"" + ADMIN + "\"}";
         String trimmed = sample.replaceAll("(?m)^  m[23]: .*\\n", "")
                 .replaceFirst("(?m)^  m1: .*$", Matcher.quoteReplacement(masterLine))

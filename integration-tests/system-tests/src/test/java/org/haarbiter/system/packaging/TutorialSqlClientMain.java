@@ -58,7 +58,7 @@ public final class TutorialSqlClientMain {
     }
 
     /**
-     * Gives up when the health check selects another member, like {@code on-marked-down shutdown-sessions} in {@code conf/haproxy.cfg}. A
+     * Gives up when the health check selects another member, like {@code on-marked-down shutdown-sessions} in {@code conf/routing/haproxy.cfg}. A
      * demoted MySQL primary holds new connections for up to 1 s while it turns semi-sync off.
      */
     private static Connection connect(String primary, AtomicReference<String> latest) throws SQLException {

@@ -175,7 +175,7 @@ final class ChaosCluster implements AutoCloseable {
         };
     }
 
-    /** As {@code conf/mysql-stop.conf} does, whose failure does not prevent the stop either. */
+    /** As {@code conf/servers/mysql-stop.conf} does, whose failure does not prevent the stop either. */
     private void disconnectMysqlClients(String name, Consumer<String> notes) {
         if (cluster.hasArbiter()
                 && !cluster.masters().names().contains(name)

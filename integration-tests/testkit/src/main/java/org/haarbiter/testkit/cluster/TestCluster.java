@@ -325,9 +325,9 @@ public final class TestCluster implements AutoCloseable {
         api().command(new AdminCommand.Switchover(group, to, 0, 0, "bench", reason));
     }
 
-    /** The text of {@code conf/haproxy.cfg} for the main group, which must have three SQL servers. */
+    /** The text of {@code conf/routing/haproxy.cfg} for the main group, which must have three SQL servers. */
     public String haproxySample(HostPort writeFrontend, HostPort readFrontend) throws IOException {
-        String text = Files.readString(Checkout.root().resolve("conf/haproxy.cfg"))
+        String text = Files.readString(Checkout.root().resolve("conf/routing/haproxy.cfg"))
                 .replace("10.0.1.5:3306", writeFrontend.toString())
                 .replace("10.0.1.5:3307", readFrontend.toString());
         int number = 0;

@@ -37,7 +37,7 @@ public abstract class ChildSqlServer extends ChildServer implements SqlServer {
     /** What adoption sets: the settings of a sample in {@code conf}, one on each line. */
     static String sampleSettings(String file) {
         try {
-            return Files.readAllLines(Checkout.root().resolve("conf").resolve(file)).stream()
+            return Files.readAllLines(Checkout.root().resolve("conf/servers").resolve(file)).stream()
                     .filter(line -> line.matches("\\w.*"))
                     .map(line -> line.replaceFirst("^loose_", "") + "\n")
                     .collect(Collectors.joining());

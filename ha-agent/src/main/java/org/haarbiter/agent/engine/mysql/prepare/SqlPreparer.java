@@ -207,7 +207,7 @@ public final class SqlPreparer implements ServerPreparer {
         if (commands.configureCommand() == null && plan.needsConfigFile()) {
             throw new EngineException(
                     "The server's configuration file must be changed, but server.configure-command is not set."
-                            + " Set it in the agent's settings, or install conf/"
+                            + " Set it in the agent's settings, or install conf/servers/"
                             + local.dialect().name().toLowerCase(Locale.ROOT)
                             + "-fenced.cnf and restart the server (docs/how-to/prepare-mysql.md).");
         }

@@ -1,4 +1,4 @@
-# The member service on a laptop: scripts/member --config conf/member.yaml serve (docs/member-service/deploy.md)
+# The member service on a laptop: scripts/member --config conf/member/member.yaml serve (docs/member-service/deploy.md)
 
 listen: "127.0.0.1:8080"
 # allowed-hosts: [members.example]  # host names that clients use, in addition to IP addresses and localhost; others are rejected
@@ -20,7 +20,7 @@ groups:                             # each of the 4096 buckets of keys belongs t
   members-01: {writes: members-01-rw.db.example, port: 3306, buckets: 2048-4095, schemas: 8}   # member_0 to member_7
 # each may have 'reads: members-00-ro.db.example', or a traffic class's name: nearby replicas, which are read before the primary
 
-# The following are optional; conf/member-fleet.yaml has an example of each.
+# The following are optional; conf/member/member-fleet.yaml has an example of each.
 # site, caches:   Redis groups that the arbiter manages, one in each data centre
 # search:         Elasticsearch clusters
 # stream:         a RocketMQ topic that feeds these; without it the service updates them directly
