@@ -111,7 +111,7 @@ services:
     environment: *master-environment
     volumes:
       - *conf
-      - ./scripts/make-certs.sh:/usr/local/bin/make-certs.sh:ro
+      - ./scripts/bin/make-certs.sh:/usr/local/bin/make-certs.sh:ro
       - credentials:/run/credentials/members
       - master-credentials:/run/credentials/masters
       - admin-credentials:/run/credentials/admin

@@ -225,7 +225,7 @@
               <configuration><outputDirectory>${project.build.directory}/lib</outputDirectory><includeScope>runtime</includeScope></configuration>
             </execution>
             <execution>
-              <!-- scripts/launch.sh loads JNA's native library from there. -->
+              <!-- scripts/bin/launch.sh loads JNA's native library from there. -->
               <id>native-lib</id><phase>prepare-package</phase>
               <goals><goal>unpack-dependencies</goal></goals>
               <configuration>
@@ -428,7 +428,7 @@ fi
             <extraDirectories>
               <paths>
                 <path>
-                  <from>${maven.multiModuleProjectDirectory}/scripts</from><into>/usr/lib/ha-arbiter/bin</into>
+                  <from>${maven.multiModuleProjectDirectory}/scripts/bin</from><into>/usr/lib/ha-arbiter/bin</into>
                   <includes>${package.command},launch.sh</includes>
                 </path>
               </paths>

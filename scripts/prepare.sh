@@ -70,7 +70,7 @@ build() {
   maven_package "$home/target/build.log" -Pquick -pl "ha-cli,$module" -am
   say "creating the class archives, which speed up each start"
   # Without the archive, masters only start more slowly. The error has already been printed.
-  "$home/scripts/archive-classes.sh" || true
+  "$home/scripts/bin/archive-classes.sh" || true
   # The benchmarks include the testkit.
   touch -r "$home/target/.building" "$stamp" "$home/integration-tests/testkit/target/.built"
   exec 9>&-

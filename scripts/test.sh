@@ -279,7 +279,7 @@ if [ "${#pending[@]}" -gt 0 ]; then
   machine=$(describe_machine "$tier" | digest)
   ! contains containers "${pending[@]}" || prepare_containers
   ! contains quick-start "${pending[@]}" || prepare_fresh_machines
-  scripts/archive-classes.sh
+  scripts/bin/archive-classes.sh
   export HA_PREBUILT=1
   say "running ${pending[*]}, up to $jobs at a time"
   for name in "${pending[@]}"; do

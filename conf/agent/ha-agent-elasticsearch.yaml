@@ -1,4 +1,4 @@
-# Agent for one Elasticsearch node: scripts/ha-agent --config ha-agent-elasticsearch.yaml
+# Agent for one Elasticsearch node: scripts/bin/ha-agent --config ha-agent-elasticsearch.yaml
 # Run one on every node of every cluster. The general keys are described in ha-agent.yaml. See docs/how-to/elasticsearch.md.
 
 group: orders                       # the primary cluster and its standby; part of its DNS names

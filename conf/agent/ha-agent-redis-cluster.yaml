@@ -1,4 +1,4 @@
-# Agent for one Redis Cluster node: scripts/ha-agent --config ha-agent-redis-cluster.yaml
+# Agent for one Redis Cluster node: scripts/bin/ha-agent --config ha-agent-redis-cluster.yaml
 # The general keys are described in ha-agent.yaml; see also docs/how-to/redis-cluster.md.
 
 group: cache-1                      # the shard: the same for a primary and its replicas

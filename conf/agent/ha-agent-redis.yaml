@@ -1,4 +1,4 @@
-# Agent for one Redis server: scripts/ha-agent --config ha-agent-redis.yaml
+# Agent for one Redis server: scripts/bin/ha-agent --config ha-agent-redis.yaml
 # The general keys are described in ha-agent.yaml.
 
 group: cache-0001                   # the replication group; part of its DNS names

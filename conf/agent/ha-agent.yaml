@@ -1,4 +1,4 @@
-# Agent for one database server: scripts/ha-agent --config ha-agent.yaml
+# Agent for one database server: scripts/bin/ha-agent --config ha-agent.yaml
 # The common settings. For all keys and defaults, see docs/reference/configuration.md (/usr/share/doc/ha-arbiter-agent).
 # Relative paths are resolved against this file's directory.
 

@@ -1,4 +1,4 @@
-# One master: scripts/ha-master --config ha-master.yaml
+# One master: scripts/bin/ha-master --config ha-master.yaml
 # The common settings. For all keys and defaults, see docs/reference/configuration.md (/usr/share/doc/ha-arbiter-master).
 # Only this master's own settings are here. The others are in the Raft log: see ha-master-shared.yaml and 'hactl config'.
 # Relative paths are resolved against this file's directory.

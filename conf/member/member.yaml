@@ -1,4 +1,4 @@
-# The member service on a laptop: scripts/member --config conf/member/member.yaml serve (docs/member-service/deploy.md)
+# The member service on a laptop: scripts/bin/member --config conf/member/member.yaml serve (docs/member-service/deploy.md)
 
 listen: "127.0.0.1:8080"
 # allowed-hosts: [members.example]  # host names that clients use, in addition to IP addresses and localhost; others are rejected

@@ -62,7 +62,7 @@
             <phase>pre-integration-test</phase><goals><goal>exec</goal></goals>
             <configuration>
               <skip>${skipITs}</skip>
-              <executable>${project.basedir}/../../scripts/archive-classes.sh</executable>
+              <executable>${project.basedir}/../../scripts/bin/archive-classes.sh</executable>
             </configuration>
           </execution>
         </executions>

@@ -23,12 +23,12 @@
       <fileMode>0644</fileMode><directoryMode>0755</directoryMode>
     </fileSet>
     <fileSet>
-      <directory>${maven.multiModuleProjectDirectory}/scripts</directory><outputDirectory>bin</outputDirectory>
+      <directory>${maven.multiModuleProjectDirectory}/scripts/bin</directory><outputDirectory>bin</outputDirectory>
       <includes><include>${package.command}</include><include>${package.tool}</include><include>${package.second-tool}</include></includes>
       <fileMode>0755</fileMode><directoryMode>0755</directoryMode>
     </fileSet>
     <fileSet>
-      <directory>${maven.multiModuleProjectDirectory}/scripts</directory><outputDirectory>bin</outputDirectory>
+      <directory>${maven.multiModuleProjectDirectory}/scripts/bin</directory><outputDirectory>bin</outputDirectory>
       <includes><include>launch.sh</include></includes>
       <fileMode>0644</fileMode><directoryMode>0755</directoryMode>
     </fileSet>

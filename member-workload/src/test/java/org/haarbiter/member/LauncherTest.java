@@ -11,9 +11,9 @@ import org.junit.jupiter.api.io.TempDir;
 class LauncherTest {
     @Test
     void unbuiltCheckoutPrintsBuildCommand(@TempDir Path checkout) throws Exception {
-        Path scripts = Files.createDirectory(checkout.resolve("scripts"));
+        Path scripts = Files.createDirectories(checkout.resolve("scripts/bin"));
         for (String name : List.of("member", "launch.sh")) {
-            Files.copy(Path.of("..", "scripts", name), scripts.resolve(name));
+            Files.copy(Path.of("..", "scripts/bin", name), scripts.resolve(name));
         }
         Path errors = checkout.resolve("errors");
         Process launcher = new ProcessBuilder("bash", scripts.resolve("member").toString())

@@ -56,7 +56,7 @@ class UnitFileTest {
                 .containsEntry("AmbientCapabilities", "CAP_NET_ADMIN CAP_SYS_NICE CAP_IPC_LOCK")
                 .containsEntry("CapabilityBoundingSet", "CAP_NET_ADMIN CAP_SYS_NICE CAP_IPC_LOCK")
                 .containsEntry("SystemCallFilter", "~process_vm_readv process_vm_writev ptrace pidfd_getfd");
-        assertThat(Path.of("..", "scripts", "ha-agent")).content().contains(" -XX:+DisableAttachMechanism ");
+        assertThat(Path.of("..", "scripts/bin", "ha-agent")).content().contains(" -XX:+DisableAttachMechanism ");
     }
 
     @Test

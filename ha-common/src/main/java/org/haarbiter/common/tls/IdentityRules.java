@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  */
 public record IdentityRules(
         String agent, String master, @Nullable String cluster) {
-    /** The default rules, with the names that {@code scripts/make-certs.sh} writes. */
+    /** The default rules, with the names that {@code scripts/bin/make-certs.sh} writes. */
     public static final IdentityRules DEFAULTS = new IdentityRules(
             "ha-arbiter://{cluster}/agent/{group}/{member}", "ha-arbiter://{cluster}/master/{name}", null);
 

@@ -142,9 +142,9 @@ public final class MemberBench implements Callable<Integer> {
             return CommandLine.ExitCode.USAGE;
         }
         if (beside != null) {
-            Path launcher = beside.toAbsolutePath().resolve("scripts/member");
+            Path launcher = beside.toAbsolutePath().resolve("scripts/bin/member");
             if (!Files.isExecutable(launcher)) {
-                System.err.println("--beside " + beside + " has no scripts/member (must be a built checkout)");
+                System.err.println("--beside " + beside + " has no scripts/bin/member (must be a built checkout)");
                 return CommandLine.ExitCode.USAGE;
             }
             results.put(

@@ -375,8 +375,8 @@ public final class Demo implements Callable<Integer> {
     private static void keepRunning(TestCluster cluster, Path repairFile) throws IOException, InterruptedException {
         log("everything is left running until Ctrl-C. In another terminal you can try:");
         System.out.println("      export HA_MASTERS=" + cluster.api().addresses());
-        System.out.println("      scripts/hactl status");
-        System.out.println("      scripts/hactl why " + TestCluster.GROUP);
+        System.out.println("      scripts/bin/hactl status");
+        System.out.println("      scripts/bin/hactl why " + TestCluster.GROUP);
         System.out.println(
                 "      touch " + repairFile + "    # starts the servers that have exited, and rebuilds diverged ones");
         log("the console: " + consoleUrl(cluster));
@@ -400,7 +400,7 @@ public final class Demo implements Callable<Integer> {
                     cluster.recover(START_TIMEOUT);
                     log("the group has recovered");
                 } catch (IOException | IllegalStateException | ConditionTimeoutException e) {
-                    log("the group has not recovered (scripts/hactl why " + TestCluster.GROUP + " shows the reason): "
+                    log("the group has not recovered (scripts/bin/hactl why " + TestCluster.GROUP + " shows the reason): "
                             + e.getMessage());
                 }
             }

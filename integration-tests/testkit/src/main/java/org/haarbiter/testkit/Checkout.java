@@ -12,11 +12,11 @@ public final class Checkout {
     public static Path root() {
         Path directory = Path.of("").toAbsolutePath();
         while (directory != null
-                && !Files.isExecutable(directory.resolve("scripts").resolve("ha-master"))) {
+                && !Files.isExecutable(directory.resolve("scripts/bin").resolve("ha-master"))) {
             directory = directory.getParent();
         }
         if (directory == null) {
-            throw new IllegalStateException("scripts/ha-master was not found above "
+            throw new IllegalStateException("scripts/bin/ha-master was not found above "
                     + Path.of("").toAbsolutePath() + ": run this inside the checkout");
         }
         return directory;
@@ -24,6 +24,6 @@ public final class Checkout {
 
     /** The absolute path of the script that starts {@code ha-master}, {@code ha-agent} or {@code hactl}. */
     public static String launcher(String name) {
-        return root().resolve("scripts").resolve(name).toString();
+        return root().resolve("scripts/bin").resolve(name).toString();
     }
 }

@@ -300,10 +300,10 @@ public final class MemberDemo implements Callable<Integer> {
             System.out.println("      " + hostPrefix + " bash   # where the service and the masters can be reached");
         }
         System.out.println("      export HA_MASTERS=" + fleet.cluster().api().addresses());
-        System.out.println("      scripts/hactl status");
-        System.out.println("      scripts/member load --url " + fleet.url() + " --ledger ledger");
-        System.out.println("      scripts/member --config " + fleet.settings() + " verify --ledger ledger");
-        System.out.println("      scripts/member report --ledger ledger");
+        System.out.println("      scripts/bin/hactl status");
+        System.out.println("      scripts/bin/member load --url " + fleet.url() + " --ledger ledger");
+        System.out.println("      scripts/bin/member --config " + fleet.settings() + " verify --ledger ledger");
+        System.out.println("      scripts/bin/member report --ledger ledger");
         Demo.log("press Ctrl-C to stop");
         new CountDownLatch(1).await();
     }

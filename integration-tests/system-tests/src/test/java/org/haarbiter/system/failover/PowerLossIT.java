@@ -104,7 +104,7 @@ class PowerLossIT {
             for (SqlServer replica : others(cluster, primary)) {
                 cluster.disks().powerOn(replica.name());
                 replica.restart();
-                cluster.agents().upgrade(replica.name(), mutant.resolve("scripts/ha-agent"));
+                cluster.agents().upgrade(replica.name(), mutant.resolve("scripts/bin/ha-agent"));
             }
             assertThat(hasRow(awaitSuccessor(cluster, primary), 10)).isFalse();
         }

@@ -36,7 +36,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * A first installation with scripts/make-certs.sh: real masters, agents and hactl, with every connection authenticated
+ * A first installation with scripts/bin/make-certs.sh: real masters, agents and hactl, with every connection authenticated
  * and encrypted.
  */
 @Tag("masters")

@@ -38,7 +38,7 @@ import org.junit.jupiter.api.Test;
 @Tag("upgrades")
 class FormatUpgradeIT {
     private static final int NEXT = FormatVersion.CURRENT + 1;
-    private static final Path OLD = Checkout.root().resolve("scripts");
+    private static final Path OLD = Checkout.root().resolve("scripts/bin");
 
     @Test
     void upgradesUnderLoadWithFailoversAndRollsBackUntilActivation() throws Exception {
@@ -246,6 +246,6 @@ class FormatUpgradeIT {
             build.descendants().forEach(ProcessHandle::destroyForcibly);
         }
         assertThat(build.exitValue()).as(Files.readString(log)).isZero();
-        return copy.resolve("scripts");
+        return copy.resolve("scripts/bin");
     }
 }

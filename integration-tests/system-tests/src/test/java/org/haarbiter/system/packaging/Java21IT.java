@@ -55,18 +55,18 @@ class Java21IT {
         // This launcher finds the archive of the build's Java, which Java 21 must ignore silently.
         hactl(cluster, Path.of(Checkout.launcher("hactl")), "status");
 
-        cluster.masters().upgrade("m1", home.resolve("scripts/ha-master"));
+        cluster.masters().upgrade("m1", home.resolve("scripts/bin/ha-master"));
         awaitJava21(cluster.master("m1"), "ha-master");
         cluster.masters().awaitLeader(TIMEOUT);
         for (SqlServer server : cluster.servers().sqlGroup().servers()) {
-            cluster.agents().upgrade(server.name(), home.resolve("scripts/ha-agent"));
+            cluster.agents().upgrade(server.name(), home.resolve("scripts/bin/ha-agent"));
             awaitJava21(cluster.agent(server.name()), "ha-agent");
         }
         cluster.recover(TIMEOUT);
         Path clientLog = startClient(cluster);
 
         awaitWrites(clientLog);
-        hactl(cluster, home.resolve("scripts/hactl"), "switchover", TestCluster.GROUP, "--reason", "test");
+        hactl(cluster, home.resolve("scripts/bin/hactl"), "switchover", TestCluster.GROUP, "--reason", "test");
         awaitWrites(clientLog);
         cluster.recover(TIMEOUT);
         SqlServer failed = cluster.awaitSteady(TIMEOUT);
@@ -93,9 +93,9 @@ class Java21IT {
 
     /** Links the build into a directory that has its own CDS archives. A master with TLS becomes the leader while they are created. */
     private void install() throws IOException, InterruptedException {
-        Path scripts = Files.createDirectories(home.resolve("scripts"));
+        Path scripts = Files.createDirectories(home.resolve("scripts/bin"));
         for (String name :
-                List.of("launch.sh", "archive-classes.sh", "make-certs.sh", "ha-master", "ha-agent", "hactl")) {
+                List.of("launch.sh", "archive-classes.sh", "ha-master", "ha-agent", "hactl")) {
             Files.copy(Path.of(Checkout.launcher(name)), scripts.resolve(name), StandardCopyOption.COPY_ATTRIBUTES);
         }
         Files.writeString(scripts.resolve("launch.sh"), "JAVA_HOME='" + javaHome + "'\n", StandardOpenOption.APPEND);

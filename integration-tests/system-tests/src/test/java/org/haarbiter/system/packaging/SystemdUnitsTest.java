@@ -62,7 +62,7 @@ class SystemdUnitsTest {
                 Files.readString(unit(name))
                         .replaceAll(
                                 "/usr/lib/ha-arbiter/[a-z]+/bin",
-                                Checkout.root().resolve("scripts").toString())
+                                Checkout.root().resolve("scripts/bin").toString())
                         .replaceAll("(?m)^Documentation=.*$", ""));
         CommandOutput result =
                 CommandOutput.run(new ProcessBuilder("systemd-analyze", "verify", "--man=no", copy.toString()));

@@ -76,7 +76,7 @@ class QuickStartIT {
         CommandOutput output = CommandOutput.run(new ProcessBuilder(
                 "timeout",
                 "1200",
-                Checkout.launcher("fresh-machine.sh"),
+                Checkout.root().resolve("scripts/fresh-machine.sh").toString(),
                 debian,
                 account,
                 String.join(" && ", commands) + " && " + NOTHING_IS_LEFT));

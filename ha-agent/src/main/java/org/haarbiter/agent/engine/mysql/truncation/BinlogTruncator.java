@@ -35,7 +35,7 @@ import org.slf4j.LoggerFactory;
  * <p>A removed transaction that was already committed stays visible: InnoDB stores the GTID with the commit, and adds it to
  * {@code gtid_executed} at startup. That does not hold for a commit by crash recovery, so a log is only truncated before the first start
  * since the crash. A hard link to InnoDB's temporary tablespace proves that, because each start replaces that file before recovery.
- * The link is also the signal for the start hook in {@code scripts/ha-agent}, which renames it and waits until it is deleted.
+ * The link is also the signal for the start hook in {@code scripts/bin/ha-agent}, which renames it and waits until it is deleted.
  *
  * <p>A start with {@code innodb_force_recovery} can lose the stored GTIDs, and a later process cannot tell how an earlier one was started.
  * So only the process that has recovered the truncated log can verify it. An earlier start has either ended before that recovery, or has

@@ -2,6 +2,8 @@
 # or in a built checkout.
 # shellcheck shell=bash
 home=$(cd "${BASH_SOURCE[0]%/*}/.." && pwd)
+# In a checkout, bin is one level deeper.
+home=${home%/scripts}
 
 # find_program MODULE: sets jar, libraries, and archive, the CDS archive from archive-classes.sh.
 find_program() {
