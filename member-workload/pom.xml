@@ -3,7 +3,10 @@
          xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
          xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 http://maven.apache.org/xsd/maven-4.0.0.xsd">
   <modelVersion>4.0.0</modelVersion>
-  <parent><groupId>org.haarbiter</groupId><artifactId>ha-arbiter</artifactId><version>1.0.0-rc.1</version></parent>
+  <parent>
+    <groupId>org.haarbiter</groupId><artifactId>packaging-parent</artifactId><version>1.0.0-rc.1</version>
+    <relativePath>../scripts/packages</relativePath>
+  </parent>
   <artifactId>member-workload</artifactId>
   <name>HA Arbiter: member service (reference workload)</name>
 

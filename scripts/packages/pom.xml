@@ -1,0 +1,279 @@
+<?xml version="1.0" encoding="UTF-8"?>
+<project xmlns="http://maven.apache.org/POM/4.0.0"
+         xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
+         xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 http://maven.apache.org/xsd/maven-4.0.0.xsd">
+  <modelVersion>4.0.0</modelVersion>
+  <parent>
+    <groupId>org.haarbiter</groupId><artifactId>ha-arbiter</artifactId><version>1.0.0-rc.1</version>
+    <relativePath>../..</relativePath>
+  </parent>
+  <artifactId>packaging-parent</artifactId>
+  <packaging>pom</packaging>
+  <name>HA Arbiter: parent of the packaged modules</name>
+
+  <properties>
+    <!-- What operators install, with the profile packages; docs/how-to/install.md. -->
+    <package.version>${project.version}</package.version>
+    <package.name>ha-arbiter-${package.component}</package.name>
+    <package.main>${project.artifactId}</package.main>
+    <package.command>${project.artifactId}</package.command>
+    <package.command-directory>sbin</package.command-directory>
+    <!-- Further files of scripts/bin and conf: patterns. -->
+    <package.tool>none</package.tool>
+    <package.second-tool>none</package.second-tool>
+    <package.samples>none</package.samples>
+    <package.more-samples>none</package.more-samples>
+    <package.server-samples>none</package.server-samples>
+    <package.routing-samples>none</package.routing-samples>
+    <package.rpm-requires>coreutils</package.rpm-requires>
+    <package.tree>${project.build.directory}/${package.name}-${package.version}/${package.name}-${package.version}</package.tree>
+    <!-- Container images, with the profile images; scripts/build-images.sh. -->
+    <image.prefix>ha-arbiter/</image.prefix>
+    <image.base>docker://${image.prefix}base</image.base>
+    <image.architecture>amd64</image.architecture>
+  </properties>
+
+  <build>
+    <pluginManagement>
+      <plugins>
+        <plugin>
+          <groupId>org.apache.maven.plugins</groupId><artifactId>maven-assembly-plugin</artifactId><version>3.8.0</version>
+          <executions>
+            <execution>
+              <id>tree</id><phase>package</phase><goals><goal>single</goal></goals>
+              <configuration>
+                <descriptors><descriptor>${maven.multiModuleProjectDirectory}/scripts/packages/tree.xml</descriptor></descriptors>
+                <finalName>${package.name}-${package.version}</finalName>
+                <appendAssemblyId>false</appendAssemblyId>
+                <attach>false</attach>
+                <tarLongFileMode>posix</tarLongFileMode>
+              </configuration>
+            </execution>
+            <execution>
+              <id>rpm-root</id><phase>package</phase><goals><goal>single</goal></goals>
+              <configuration>
+                <descriptors><descriptor>${maven.multiModuleProjectDirectory}/scripts/packages/rpm-root.xml</descriptor></descriptors>
+                <finalName>rpm-root</finalName>
+                <appendAssemblyId>false</appendAssemblyId>
+                <attach>false</attach>
+              </configuration>
+            </execution>
+          </executions>
+        </plugin>
+        <plugin>
+          <groupId>org.vafer</groupId><artifactId>jdeb</artifactId><version>1.14</version>
+          <executions>
+            <execution>
+              <id>deb</id><phase>package</phase><goals><goal>jdeb</goal></goals>
+              <configuration>
+                <deb>${project.build.directory}/${package.name}_${package.version}_all.deb</deb>
+                <controlDir>${project.basedir}/src/packages/control</controlDir>
+                <attach>false</attach>
+                <snapshotExpand>false</snapshotExpand>
+                <dataSet>
+                <data>
+                  <src>${package.tree}</src><type>directory</type><missingSrc>ignore</missingSrc>
+                  <includes>*.jar,lib/**,bin/launch.sh</includes>
+                  <mapper><type>perm</type><prefix>/usr/lib/ha-arbiter/${package.component}</prefix><user>root</user><group>root</group><filemode>644</filemode><dirmode>755</dirmode></mapper>
+                </data>
+                <data>
+                  <src>${package.tree}</src><type>directory</type><missingSrc>ignore</missingSrc>
+                  <includes>bin/**</includes><excludes>bin/launch.sh</excludes>
+                  <mapper><type>perm</type><prefix>/usr/lib/ha-arbiter/${package.component}</prefix><user>root</user><group>root</group><filemode>755</filemode><dirmode>755</dirmode></mapper>
+                </data>
+                <data>
+                  <src>${package.tree}/systemd</src><type>directory</type><missingSrc>ignore</missingSrc>
+                  <mapper><type>perm</type><prefix>/lib/systemd/system</prefix><user>root</user><group>root</group><filemode>644</filemode><dirmode>755</dirmode></mapper>
+                </data>
+                <data>
+                  <src>${package.tree}/sysusers.d</src><type>directory</type><missingSrc>ignore</missingSrc>
+                  <mapper><type>perm</type><prefix>/usr/lib/sysusers.d</prefix><user>root</user><group>root</group><filemode>644</filemode><dirmode>755</dirmode></mapper>
+                </data>
+                <data>
+                  <src>${package.tree}/docs</src><type>directory</type><missingSrc>ignore</missingSrc>
+                  <mapper><type>perm</type><prefix>/usr/share/doc/${package.name}</prefix><user>root</user><group>root</group><filemode>644</filemode><dirmode>755</dirmode></mapper>
+                </data>
+                <data>
+                  <src>${package.tree}/man</src><type>directory</type><missingSrc>ignore</missingSrc>
+                  <mapper><type>perm</type><prefix>/usr/share/man/man1</prefix><user>root</user><group>root</group><filemode>644</filemode><dirmode>755</dirmode></mapper>
+                </data>
+                <data>
+                  <src>${package.tree}/completion</src><type>directory</type><missingSrc>ignore</missingSrc>
+                  <mapper><type>perm</type><prefix>/usr/share/bash-completion/completions</prefix><user>root</user><group>root</group><filemode>644</filemode><dirmode>755</dirmode></mapper>
+                </data>
+                <data>
+                  <src>${package.tree}/samples</src><type>directory</type><missingSrc>ignore</missingSrc><conffile>true</conffile>
+                  <mapper><type>perm</type><prefix>/etc/ha-arbiter/samples</prefix><user>root</user><group>root</group><filemode>644</filemode><dirmode>755</dirmode></mapper>
+                </data>
+                <data>
+                  <src>${package.tree}/default</src><type>directory</type><missingSrc>ignore</missingSrc><conffile>true</conffile>
+                  <mapper><type>perm</type><prefix>/etc/default</prefix><user>root</user><group>root</group><filemode>644</filemode><dirmode>755</dirmode></mapper>
+                </data>
+                <data>
+                  <type>template</type><paths><path>/etc/ha-arbiter</path><path>/var/lib/ha-arbiter</path></paths>
+                  <mapper><type>perm</type><user>root</user><group>root</group><dirmode>755</dirmode></mapper>
+                </data>
+                <data>
+                  <type>link</type><symlink>true</symlink>
+                  <linkName>/usr/${package.command-directory}/${package.command}</linkName>
+                  <linkTarget>../lib/ha-arbiter/${package.component}/bin/${package.command}</linkTarget>
+                  <mapper><type>perm</type><user>root</user><group>root</group><filemode>777</filemode></mapper>
+                </data>
+                </dataSet>
+              </configuration>
+            </execution>
+          </executions>
+        </plugin>
+        <plugin>
+          <groupId>de.dentrassi.maven</groupId><artifactId>rpm</artifactId><version>1.13.0</version>
+          <executions>
+            <execution>
+              <id>rpm</id><phase>package</phase><goals><goal>rpm</goal></goals>
+              <configuration>
+                <packageName>${package.name}</packageName>
+                <version>${package.sortable-version}</version>
+                <outputFileName>${package.name}-${package.version}-1.noarch.rpm</outputFileName>
+                <description>Automatic failover for MySQL, MariaDB, Redis and Elasticsearch. See /usr/share/doc/${package.name}/how-to/install.md.</description>
+                <license>Apache-2.0</license>
+                <evalHostname>false</evalHostname>
+                <skipSigning>true</skipSigning>
+                <attach>false</attach>
+                <requires>
+                  <require><name>(java-17-headless or java-21-headless)</name></require>
+                  <require><name>bash</name></require>
+                  <require><name>${package.rpm-requires}</name></require>
+                </requires>
+                <defaultRuleset>modes</defaultRuleset>
+                <rulesets>
+                  <ruleset>
+                    <id>modes</id>
+                    <rules>
+                      <rule><when><type>directory</type></when><mode>0755</mode><last>true</last></rule>
+                      <rule><when><type>file</type></when><mode>0644</mode></rule>
+                      <rule><when><prefix>/usr/lib/ha-arbiter/${package.component}/bin/</prefix></when><mode>0755</mode></rule>
+                      <rule><when><suffix>/launch.sh</suffix></when><mode>0644</mode></rule>
+                      <rule><when><prefix>/etc/</prefix></when><configuration>true</configuration><noreplace>true</noreplace></rule>
+                    </rules>
+                  </ruleset>
+                </rulesets>
+                <entries>
+                  <entry><name>/var/lib/ha-arbiter</name><directory>true</directory></entry>
+                  <!-- The package owns its own directories, but not the system's. -->
+                  <entry>
+                    <name>/</name>
+                    <collect><from>${project.build.directory}/rpm-root</from><includes><include>**/ha-arbiter*/**</include></includes></collect>
+                  </entry>
+                  <entry>
+                    <name>/</name>
+                    <collect>
+                      <from>${project.build.directory}/rpm-root</from><excludes><exclude>**/ha-arbiter*/**</exclude></excludes>
+                      <directories>false</directories>
+                    </collect>
+                  </entry>
+                  <entry>
+                    <name>/usr/${package.command-directory}/${package.command}</name>
+                    <linkTo>../lib/ha-arbiter/${package.component}/bin/${package.command}</linkTo>
+                  </entry>
+                </entries>
+                <!-- Until the transaction ends, an upgrade has the libraries of both versions on the class path. -->
+                <afterTransaction>
+                  <script><![CDATA[
+[ ! -f /usr/lib/sysusers.d/${package.name}.conf ] || systemd-sysusers ${package.name}.conf
+/usr/lib/ha-arbiter/${package.component}/bin/postinst triggered
+if [ -d /run/systemd/system ]; then
+  systemctl daemon-reload
+  systemctl try-restart 'ha-${package.component}*.service'
+fi
+]]></script>
+                </afterTransaction>
+                <beforeRemoval>
+                  <script><![CDATA[
+if [ "$1" = 0 ]; then
+  [ ! -d /run/systemd/system ] || systemctl stop 'ha-${package.component}*.service'
+  rm -f /usr/lib/ha-arbiter/${package.component}/*.jsa
+fi
+]]></script>
+                </beforeRemoval>
+              </configuration>
+            </execution>
+          </executions>
+        </plugin>
+        <plugin>
+          <groupId>org.cyclonedx</groupId><artifactId>cyclonedx-maven-plugin</artifactId><version>2.9.3</version>
+          <executions>
+            <execution>
+              <id>sbom</id><phase>package</phase><goals><goal>makeBom</goal></goals>
+              <configuration>
+                <projectType>application</projectType>
+                <outputFormat>json</outputFormat>
+                <outputName>${package.name}-${package.version}.cdx</outputName>
+                <skipAttach>true</skipAttach>
+              </configuration>
+            </execution>
+          </executions>
+        </plugin>
+        <plugin>
+          <groupId>com.google.cloud.tools</groupId><artifactId>jib-maven-plugin</artifactId><version>3.5.2</version>
+          <executions><execution><id>image</id><phase>package</phase><goals><goal>dockerBuild</goal></goals></execution></executions>
+          <configuration>
+            <from>
+              <image>${image.base}</image>
+              <platforms><platform><os>linux</os><architecture>${image.architecture}</architecture></platform></platforms>
+            </from>
+            <to><image>${image.prefix}${package.component}:${package.version}</image><tags><tag>latest</tag></tags></to>
+            <containerizingMode>packaged</containerizingMode>
+            <extraDirectories>
+              <paths>
+                <path>
+                  <from>${maven.multiModuleProjectDirectory}/scripts/bin</from><into>/usr/lib/ha-arbiter/bin</into>
+                  <includes>${package.command},launch.sh</includes>
+                </path>
+              </paths>
+              <permissions><permission><file>/usr/lib/ha-arbiter/bin/${package.command}</file><mode>755</mode></permission></permissions>
+            </extraDirectories>
+            <container>
+              <appRoot>/usr/lib/ha-arbiter</appRoot>
+              <entrypoint>${package.command}</entrypoint>
+              <!-- The user of the official MySQL, MariaDB and Redis images: an agent must run as its server's user. -->
+              <user>999:999</user>
+              <creationTime>${project.build.outputTimestamp}</creationTime>
+              <environment><PATH>/usr/lib/ha-arbiter/bin:/usr/local/bin:/usr/bin:/bin</PATH></environment>
+              <labels>
+                <org.opencontainers.image.title>${package.name}</org.opencontainers.image.title>
+                <org.opencontainers.image.version>${package.version}</org.opencontainers.image.version>
+                <org.opencontainers.image.licenses>Apache-2.0</org.opencontainers.image.licenses>
+              </labels>
+            </container>
+          </configuration>
+        </plugin>
+      </plugins>
+    </pluginManagement>
+  </build>
+
+  <profiles>
+    <profile>
+      <!-- The modules' profiles of this name build the files of a release. -->
+      <id>packages</id>
+      <build>
+        <plugins>
+          <plugin>
+            <!-- dpkg and RPM sort 1.0.0~rc.1 before 1.0.0. File names keep the hyphen, because release hosts rename files with a tilde. -->
+            <groupId>org.codehaus.mojo</groupId><artifactId>build-helper-maven-plugin</artifactId><version>3.6.2</version>
+            <executions>
+              <execution>
+                <id>sortable-version</id><goals><goal>regex-property</goal></goals>
+                <configuration>
+                  <name>package.sortable-version</name>
+                  <value>${package.version}</value>
+                  <regex>-</regex>
+                  <replacement>~</replacement>
+                  <failIfNoMatch>false</failIfNoMatch>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+  </profiles>
+</project>
