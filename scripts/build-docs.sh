@@ -26,7 +26,7 @@ case ${1:-} in
   *) die "unknown option '$1' (expected --check, --serve, --help or no option)" ;;
 esac
 
-command -v node >/dev/null && command -v npm >/dev/null || "$home/scripts/install-servers.sh" node
+{ command -v node >/dev/null && command -v npm >/dev/null; } || "$home/scripts/install-servers.sh" node
 version=$(node --version)
 printf '%s\n' v18.17.0 "$version" | sort --check=quiet --version-sort || die "Node.js 18.17 or newer is required, found $version"
 

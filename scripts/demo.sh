@@ -39,7 +39,7 @@ EOF
 }
 
 engine=mysql
-fault=kill
+fault='kill'
 may_fall_back=true
 servers=(bind)
 program=Demo

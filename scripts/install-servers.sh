@@ -215,6 +215,7 @@ install_mysql() {
   present mysql_good HA_MYSQLD MySQL "$prefix/bin/mysqld" "$(on_path mysqld || true)" && return
   unpack_from_debian MySQL mysql sid mysql-server-core,mysql-client-core
   # The prefix has its own C library, so each program is started through the prefix's own loader. exec keeps the pid.
+  # shellcheck disable=SC2016 # the wrapper expands the variables
   write_wrapper "$building/bin/mysqld" "$loader" usr/sbin/mysqld \
     '--lc-messages-dir="$prefix/usr/share/mysql" --character-sets-dir="$prefix/usr/share/mysql/charsets" --plugin-dir="$prefix/usr/lib/mysql/plugin"'
   write_wrapper "$building/bin/mysql" "$loader" usr/bin/mysql ''
@@ -269,6 +270,7 @@ install_mariadb_newest() {
   local prefix=$servers_dir/mariadb-11.8 loader building program
   present new_mariadb_good HA_NEW_MARIADBD 'newest MariaDB' "$prefix/bin/mariadbd" && return
   unpack_from_debian 'newest MariaDB' mariadb-11.8 trixie mariadb-server,mariadb-client,mariadb-backup
+  # shellcheck disable=SC2016 # the wrapper expands the variables
   write_wrapper "$building/bin/mariadbd" "$loader" usr/sbin/mariadbd \
     '--lc-messages-dir="$prefix/usr/share/mariadb" --plugin-dir="$prefix/usr/lib/mysql/plugin"'
   for program in mariadb mariadb-backup mariadb-binlog mbstream my_print_defaults resolveip; do
@@ -277,6 +279,7 @@ install_mariadb_newest() {
   # This shell script finds the wrappers and its SQL files below --basedir.
   ln -s usr/share "$building/share"
   ln -s bin "$building/sbin"
+  # shellcheck disable=SC2016 # the wrapper expands the variables
   printf '#!/bin/sh\nprefix=$(dirname "$(dirname "$0")")\nexec sh "$prefix/usr/bin/mariadb-install-db" "$@" --basedir="$prefix"\n' >"$building/bin/mariadb-install-db"
   chmod 755 "$building/bin/mariadb-install-db"
   rm -rf "$prefix"
@@ -361,13 +364,13 @@ install_java_21() {
   rm -rf "$prefix"
   mv "$building" "$prefix"
   # As the package's installation does. The product's CDS archives extend this one.
-  "$prefix/bin/java" -Xshare:dump >/dev/null && present java_21_good HA_JAVA_21 'Java 21' "$prefix" ||
+  { "$prefix/bin/java" -Xshare:dump >/dev/null && present java_21_good HA_JAVA_21 'Java 21' "$prefix"; } ||
     fail "$prefix/bin/java does not work. Remove that directory, and set HA_JAVA_21 to an installed Java 21."
 }
 
 # maven_jars NAME GROUP:ARTIFACT:VERSION...: downloads these jars and their dependencies into $servers_dir/name/lib.
 maven_jars() {
-  local name=$1 prefix=$servers_dir/${1,,} building=$servers_dir/${1,,}.building coordinates group artifact version dependencies= complete=yes
+  local name=$1 prefix=$servers_dir/${1,,} building=$servers_dir/${1,,}.building coordinates group artifact version dependencies='' complete=yes
   for coordinates in "${@:2}"; do
     IFS=: read -r group artifact version <<<"$coordinates"
     dependencies+="<dependency><groupId>$group</groupId><artifactId>$artifact</artifactId><version>$version</version></dependency>"
@@ -487,7 +490,7 @@ install_rumur() {
 
 # For the models, and for the library that delays flushes.
 install_cc() {
-  on_path cc >/dev/null && [ -e /usr/include/stdio.h ] || apt_install gcc libc6-dev
+  { on_path cc >/dev/null && [ -e /usr/include/stdio.h ]; } || apt_install gcc libc6-dev
 }
 
 install_sysbench() {
@@ -522,7 +525,7 @@ install_systemd() {
   # ReleasePackagesIT installs the RPMs in a container.
   on_path rpm >/dev/null || apt_install rpm
   # SignedReleaseIT creates keys, and serves an APT repository with Python.
-  on_path gpg >/dev/null && on_path gpg-agent >/dev/null || apt_install gnupg
+  { on_path gpg >/dev/null && on_path gpg-agent >/dev/null; } || apt_install gnupg
   [ -x /usr/bin/python3 ] || apt_install python3
   # PlannedStopContract reinstalls the servers' packages.
   on_path dpkg-repack >/dev/null || apt_install dpkg-repack
@@ -563,6 +566,7 @@ install_clients() {
 # belong to user 999, and the images of plain Debian have none of them.
 root_file_system() {
   local archive=$servers_dir/images/$1.tar mirror
+  # shellcheck disable=SC2016 # mmdebstrap's hook expands the argument
   local directories='cd "$1" && rm -rf var/lib/mysql && install -d -o 999 -g 999 var/lib/mysql data && install -d -o 65534 prometheus'
   [[ $1 != debian* ]] || directories=true
   [ ! -e "$archive" ] || return 0
@@ -632,6 +636,10 @@ install_dba_tools() {
   [ ${#missing[@]} -eq 0 ] || apt_install "${missing[@]}"
 }
 
+install_shellcheck() {
+  on_path shellcheck >/dev/null || apt_install shellcheck
+}
+
 install_browser() {
   local missing=()
   on_path chromium >/dev/null || missing+=(chromium)
@@ -651,7 +659,7 @@ install_tools() {
 }
 
 by_default=(mysql mysql-8 mariadb mariadb-newest postgresql redis redis-newest elasticsearch opensearch java-21 rocketmq middleware dba-tools
-  bind knot powerdns haproxy nginx keepalived consul prometheus browser systemd ansible clients node rumur cc sysbench)
+  bind knot powerdns haproxy nginx keepalived consul prometheus browser systemd ansible clients node rumur cc sysbench shellcheck)
 on_request=(build-tools containers fresh-machines faketime mha)
 
 if [ "${1:-}" = -h ] || [ "${1:-}" = --help ]; then

@@ -10,7 +10,7 @@ die() {
 
 # need_build_tools: requires Java 17 and Maven 3.8 or newer, and installs them if they are missing.
 need_build_tools() {
-  command -v javac >/dev/null && command -v mvn >/dev/null || "$home/scripts/install-servers.sh" build-tools >&2
+  { command -v javac >/dev/null && command -v mvn >/dev/null; } || "$home/scripts/install-servers.sh" build-tools >&2
   local version
   version=$(javac -version 2>&1 | sed -n 's/^javac \([0-9]*\).*/\1/p')
   [ "${version:-0}" -ge 17 ] || die "javac must be version 17 or newer, got ${version:-unknown}: install JDK 17, and point JAVA_HOME and PATH to it"
@@ -98,7 +98,8 @@ maven_tests() {
 run_java() {
   local module=$1 main=$2
   shift 2
-  local target=$home/integration-tests/$module/target jar
-  jar=$(ls "$target/$module"-*[0-9].jar | head -n 1)
-  (cd "$home" && exec "${JAVA_HOME:+$JAVA_HOME/bin/}java" ${java_flags:--Xmx512m -XX:+UseSerialGC -XX:TieredStopAtLevel=1} -cp "$jar:$target/lib/*" "$main" "$@")
+  local target=$home/integration-tests/$module/target jars flags
+  jars=("$target/$module"-*[0-9].jar)
+  read -ra flags <<<"${java_flags:--Xmx512m -XX:+UseSerialGC -XX:TieredStopAtLevel=1}"
+  (cd "$home" && exec "${JAVA_HOME:+$JAVA_HOME/bin/}java" "${flags[@]}" -cp "${jars[0]}:$target/lib/*" "$main" "$@")
 }

@@ -20,7 +20,7 @@ and arm64. Runs no tests, uploads nothing, and rejects uncommitted changes.
 EOF
 }
 
-verify=false key= built=
+verify=false key='' built=''
 while [ $# -gt 0 ]; do
   case $1 in
     --verify) verify=true ;;
@@ -75,7 +75,7 @@ build_release() (
   }
   cp ./*/target/ha-arbiter-*.{deb,rpm,tar.gz,cdx.json} ha-client/target/ha-client-*.{jar,pom} "$work/$1"
   cd "$work/$1"
-  export LC_ALL=C
+  local -x LC_ALL=C
   sha256sum ha-* >SHA256SUMS
 )
 
@@ -85,8 +85,7 @@ if $verify; then
   say "building it again"
   (
     umask 077
-    export TZ=Pacific/Chatham LC_ALL=POSIX
-    build_release second
+    TZ=Pacific/Chatham LC_ALL=POSIX build_release second
   )
   if ! diff "$work"/{first,second}/SHA256SUMS >&2; then
     rm -rf target/release-differences

@@ -14,7 +14,7 @@ load_key() {
     command -v "$program" >/dev/null || die "--key needs $program: install the packages gnupg and dpkg"
   done
   [[ $file != *$'\n'* && ${#file} -le 255 ]] || die "--key must be the name of a file, not the key itself"
-  [ -r "$file" ] && [ ! -d "$file" ] || die "cannot read the key file $file: create it with 'gpg --export-secret-keys KEY-ID'"
+  [[ -r $file && ! -d $file ]] || die "cannot read the key file $file: create it with 'gpg --export-secret-keys KEY-ID'"
   mkdir -m 700 "$work/gnupg"
   # GnuPG's messages quote the lines of a damaged key.
   release_gpg --import <"$file" >/dev/null 2>&1 ||
@@ -41,7 +41,7 @@ load_key() {
 # sign_release DIRECTORY: signs the files that its SHA256SUMS lists.
 sign_release() (
   [ -f "$1/SHA256SUMS" ] || die "$1 has no SHA256SUMS, so it is not a release: build one with scripts/release.sh"
-  cd "$1"
+  cd "$1" || exit
   umask 022
   export LC_ALL=C
   sha256sum --check --strict --quiet SHA256SUMS >&2 || die "the files in $1 differ from its SHA256SUMS: build the release again"

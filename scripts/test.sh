@@ -70,7 +70,7 @@ while [ $# -gt 0 ]; do
       shift
       ;;
     --suite)
-      [[ ${2:-} =~ ^[a-z-]+$ ]] && contains "$2" ci "${all_suites[@]}" || die "--suite must be one of ci ${all_suites[*]}; got '${2:-}'"
+      { [[ ${2:-} =~ ^[a-z-]+$ ]] && contains "$2" ci "${all_suites[@]}"; } || die "--suite must be one of ci ${all_suites[*]}; got '${2:-}'"
       if [ "$2" = ci ]; then select_jobs ci/{system,unit,engines}; else select_jobs "$2"; fi
       shift
       ;;
@@ -116,8 +116,8 @@ report() {
 changed_sources() {
   {
     git diff --name-only --relative "$(git merge-base HEAD '@{upstream}' || echo HEAD)" -- '*.java' &&
-      git ls-files --others --exclude-standard -- '*.java' || true
-  } 2>/dev/null | sed -n 's,.*/,.*/,p' | paste -sd ,
+      git ls-files --others --exclude-standard -- '*.java'
+  } 2>/dev/null | sed -n 's,.*/,.*/,p' | paste -sd , || true
 }
 
 # progress JOB: reads Maven's output and prints one line for each test class that has finished.
@@ -160,6 +160,8 @@ run_job() {
     fi
     [ "$job" != unit ] || scripts/build-docs.sh >"$directory/docs.log" 2>&1 ||
       echo "The documentation has dead links, or its site did not build: see $directory/docs.log." >&3
+    [ "$job" != unit ] || scripts/check-scripts.sh >"$directory/shellcheck.log" 2>&1 ||
+      echo "ShellCheck has found problems: see $directory/shellcheck.log." >&3
     run_java testkit org.haarbiter.testkit.cluster.SecretLeakScanner "$directory/reports" ||
       echo "The search for passwords in $directory/reports failed: see above." >&3
   } 3>"$directory/errors.new"

@@ -15,11 +15,12 @@ find_program() {
     jar=$(ls "$home/classpath/$module"-*.jar)
     libraries=$home/libs
   elif [ ! -f "$jar" ]; then
-    jar=$(ls "$home/$module/target/$module"-*.jar 2>/dev/null | head -n 1) || true
+    local built=("$home/$module/target/$module"-*.jar)
+    jar=${built[0]}
     libraries=$home/$module/target/lib
     archive=$home/$module/target/$module.jsa
   fi
-  if [ -z "$jar" ] || [ ! -d "$libraries" ]; then
+  if [ ! -f "$jar" ] || [ ! -d "$libraries" ]; then
     echo "$module is not built: run 'mvn -q -DskipTests package' in $home first" >&2
     exit 2
   fi

@@ -1,6 +1,7 @@
 # The steps of DistributionUnitsIT, run as root in the systemd container. There is one group for each engine. Its member "a" runs under the
 # distribution's unit, and every agent under ha-agent@.service with the drop-in of docs/how-to/install.md.
 # Needs MYSQLD (the server's program) and ES_HOME.
+# shellcheck shell=bash
 set -eEu
 trap 'echo "failed: $BASH_COMMAND" >&2' ERR
 export HA_MASTERS=127.0.0.1:7301
@@ -117,7 +118,7 @@ set_up_mariadb() {
     --datadir=/var/lib/mariadb-b --bind-address=127.0.0.2 --port=3308 --socket=/run/mariadb-b/mysqld.sock --pid-file=/run/mariadb-b/pid
   local socket
   for socket in /run/{mysqld,mariadb-b}/mysqld.sock; do
-    accounts $socket 'BINLOG MONITOR, REPLICA MONITOR, READ_ONLY ADMIN, REPLICATION MASTER ADMIN, REPLICATION SLAVE ADMIN,
+    accounts "$socket" 'BINLOG MONITOR, REPLICA MONITOR, READ_ONLY ADMIN, REPLICATION MASTER ADMIN, REPLICATION SLAVE ADMIN,
       CONNECTION ADMIN, PROCESS, RELOAD'
   done
   mariadb --socket=/run/mariadb-b/mysqld.sock -e "CHANGE MASTER TO MASTER_HOST='127.0.0.1', MASTER_USER='repl', MASTER_PASSWORD='secret',
@@ -180,6 +181,7 @@ set_up_elasticsearch() {
   useradd --system ha-agent
   install -d -o elasticsearch -g elasticsearch -m 750 /etc/elasticsearch /var/{lib,log}/elasticsearch
   cp "$ES_HOME/config/log4j2.properties" /etc/elasticsearch
+  # shellcheck disable=SC2016 # Elasticsearch expands the variable
   printf '%s\n' -Xms256m -Xmx256m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 '-Djava.io.tmpdir=${ES_TMPDIR}' >/etc/elasticsearch/jvm.options
   cat >/etc/elasticsearch/elasticsearch.yml <<YAML
 discovery.type: single-node
@@ -235,6 +237,7 @@ YAML
 }
 
 # agents ACTION: for the agents of all members "a".
+# shellcheck disable=SC2046,SC2086 # one word for each engine
 agents() { systemctl "$1" $(printf 'ha-agent@%s-a ' $engines); }
 
 # group ENGINE: prints the group's status as JSON.

@@ -1,5 +1,6 @@
 # The replication group that ProtectRunningSqlGroupIT starts from, as an operator would have set it up. Only what replication needs differs
 # from the defaults. Usage, as root on db-N: bash running-sql-group.sh mariadb|mysql|populate|replicate N [LOG-DIRECTORY/]
+# shellcheck shell=bash
 set -eu
 n=$2
 settings="[mysqld]

@@ -28,7 +28,7 @@ class TestScriptTest {
                 mkdir -p bin checkout/{scripts/bin,docs/tutorials,src}
                 cp "$SOURCE"/scripts/{test.sh,test-results.sh,prepare.sh,suites.txt} checkout/scripts
                 stub() { printf '#!/bin/sh\\n%s\\n' "$2" >"$1"; chmod +x "$1"; }
-                for name in install-servers bin/archive-classes build-docs containers; do stub checkout/scripts/$name.sh :; done
+                for name in install-servers bin/archive-classes build-docs check-scripts containers; do stub checkout/scripts/$name.sh :; done
                 stub bin/java '[ "$1" = --version ] || [ ! -e ~/failing ]'
                 stub bin/redis-server 'cat ~/version'
                 cat >>checkout/scripts/prepare.sh <<'EOF'
