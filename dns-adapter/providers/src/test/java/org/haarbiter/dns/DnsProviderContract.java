@@ -197,11 +197,11 @@ public abstract class DnsProviderContract {
         assertDiffers(desired(1, "10.0.0.9", "10.0.0.2"), writeName(), "10.0.0.1 (must be 10.0.0.9)");
         assertDiffers(desired(1, "10.0.0.1"), readName(), "10.0.0.2 (must be none)");
         assertDiffers(desired(1, "10.0.0.1", "10.0.0.2", "fd00::9"), readName(), "fd00");
-            assertDiffers(
-                    new DesiredRecords(
-                            group, 1, epochName(), List.of(new AddressName(writeName(), List.of("10.0.0.1"), 60))),
-                    writeName(),
-                    "TTL: 1 (must be 60)");
+        assertDiffers(
+                new DesiredRecords(
+                        group, 1, epochName(), List.of(new AddressName(writeName(), List.of("10.0.0.1"), 60))),
+                writeName(),
+                "TTL: 1 (must be 60)");
         assertDiffers(
                 new DesiredRecords(
                         "none", 1, "_ha-epoch.none", List.of(new AddressName("none", List.of("10.0.0.1"), 1))),

@@ -1,6 +1,5 @@
 package org.haarbiter.agent.daemon;
 
-import org.haarbiter.common.os.ClassPreloader;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -13,6 +12,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.os.ClassPreloader;
 import org.haarbiter.common.os.DaemonThreads;
 
 /**
@@ -54,7 +54,8 @@ final class AgentCdsTrainingMain {
         // Most classes are needed only once a server responds. Libraries are left out, because the entire archive
         // counts toward an agent's memory: the Redis and Elasticsearch clients added 8 MB.
         for (Class<?> type : List.of(AgentCdsTrainingMain.class, HostPort.class)) {
-            ClassPreloader.loadFromJarOf(type, entry -> UNARCHIVED_PACKAGES.stream().noneMatch(entry::startsWith));
+            ClassPreloader.loadFromJarOf(
+                    type, entry -> UNARCHIVED_PACKAGES.stream().noneMatch(entry::startsWith));
         }
         DaemonThreads.create("cds-training-exit", () -> exitWhenReady(metricsPort))
                 .start();

@@ -12,10 +12,7 @@ import org.haarbiter.common.settings.Timing;
  * @param probeIntervalMillis the longest regular time between two probes of a writable SQL primary
  */
 public record ServerTimeouts(
-        int probeTimeoutMillis,
-        int busyTimeoutMillis,
-        int diskTimeoutMillis,
-        int probeIntervalMillis) {
+        int probeTimeoutMillis, int busyTimeoutMillis, int diskTimeoutMillis, int probeIntervalMillis) {
     /** A script or KEYS command that runs for a few seconds should not trigger a failover. */
     private static final int DEFAULT_BUSY_TIMEOUT_MILLIS = 10_000;
 

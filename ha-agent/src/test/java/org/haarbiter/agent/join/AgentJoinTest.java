@@ -9,7 +9,8 @@ import org.junit.jupiter.api.Test;
 class AgentJoinTest {
     @Test
     void virtualIpDropInIsTheSample() throws Exception {
-        assertThat(Files.readString(Path.of("../conf/agent/ha-agent-virtual-ip.conf")).replaceAll("(?m)^#.*\n", ""))
+        assertThat(Files.readString(Path.of("../conf/agent/ha-agent-virtual-ip.conf"))
+                        .replaceAll("(?m)^#.*\n", ""))
                 .isEqualTo(AgentJoin.VIRTUAL_IP_DROP_IN);
     }
 

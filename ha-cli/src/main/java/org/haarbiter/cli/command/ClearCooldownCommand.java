@@ -9,7 +9,8 @@ import picocli.CommandLine.Parameters;
 
 @Command(
         name = "clear-cooldown",
-        description = "Ends a group's failover cooldown. The cooldown delays the next automatic failover to prevent flapping.")
+        description =
+                "Ends a group's failover cooldown. The cooldown delays the next automatic failover to prevent flapping.")
 final class ClearCooldownCommand extends MutatingCommand {
     @Parameters(paramLabel = "GROUP", description = "The group's name.")
     private String group = "";

@@ -235,8 +235,7 @@ class CheckCommandTest {
                 "DNS_PENDING",
                 "BACKUP_FAILED",
                 "TLS_CERTIFICATE_EXPIRING")) {
-            assertThat(hactl("ack-warning", code, "--fleet", "--reason=x")
-                            .err())
+            assertThat(hactl("ack-warning", code, "--fleet", "--reason=x").err())
                     .contains(code + " cannot be acknowledged", "SOURCE_NOT_VERIFIED");
         }
     }

@@ -109,7 +109,8 @@ class GroupApplyTest {
 
     @Test
     void readsSampleFile() {
-        assertThat(GroupFile.read(List.of(Path.of("..", "conf", "master", "groups.yaml"))).valid())
+        assertThat(GroupFile.read(List.of(Path.of("..", "conf", "master", "groups.yaml")))
+                        .valid())
                 .hasSize(3);
     }
 

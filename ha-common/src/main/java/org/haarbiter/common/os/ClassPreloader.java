@@ -18,7 +18,8 @@ public final class ClassPreloader {
      */
     public static void loadFromJarOf(Class<?> type, Predicate<String> selected)
             throws IOException, URISyntaxException, ClassNotFoundException {
-        Path jar = Path.of(type.getProtectionDomain().getCodeSource().getLocation().toURI());
+        Path jar =
+                Path.of(type.getProtectionDomain().getCodeSource().getLocation().toURI());
         try (JarFile file = new JarFile(jar.toFile())) {
             for (String entry : file.stream().map(Object::toString).toList()) {
                 if (entry.endsWith(".class") && !entry.endsWith("-info.class") && selected.test(entry)) {

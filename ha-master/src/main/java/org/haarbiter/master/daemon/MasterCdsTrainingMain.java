@@ -1,6 +1,5 @@
 package org.haarbiter.master.daemon;
 
-import org.haarbiter.common.model.text.ErrorText;
 import io.prometheus.client.CollectorRegistry;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -14,6 +13,7 @@ import java.util.List;
 import java.util.regex.Pattern;
 import org.haarbiter.common.join.JoinToken;
 import org.haarbiter.common.logging.Logging;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.ClassPreloader;
 import org.haarbiter.common.systemd.SystemdNotifier;
 import org.haarbiter.common.tls.TlsContext;
@@ -85,7 +85,13 @@ final class MasterCdsTrainingMain {
             String yaml = """
                     {cluster-id: %1$s, name: m1, data-directory: raft, audit-file: audit.jsonl, tls: {directory: tls},
                      masters: {m1: {raft: "%2$s:%3$d", agents: "%2$s:%4$d", admin: "%2$s:%5$d", join: "%2$s:%6$d"}}}
-                    """.formatted(CLUSTER, HOST, raft.getLocalPort(), agents.getLocalPort(), admin.getLocalPort(), join.getLocalPort());
+                    """.formatted(
+                            CLUSTER,
+                            HOST,
+                            raft.getLocalPort(),
+                            agents.getLocalPort(),
+                            admin.getLocalPort(),
+                            join.getLocalPort());
             return Files.writeString(directory.resolve("ha-master.yaml"), yaml);
         }
     }

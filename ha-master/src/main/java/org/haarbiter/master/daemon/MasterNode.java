@@ -1,6 +1,5 @@
 package org.haarbiter.master.daemon;
 
-import java.util.concurrent.CountDownLatch;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import io.prometheus.client.CollectorRegistry;
 import java.io.IOException;
@@ -17,6 +16,7 @@ import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
@@ -102,7 +102,6 @@ public final class MasterNode implements AutoCloseable {
 
     /** Bounds the replay at a start. The property is only for system tests, whose logs are too short for a snapshot. */
     private static final int SNAPSHOT_EVERY_ENTRIES = Integer.getInteger("haarbiter.test.snapshotEveryEntries", 1_000);
-
 
     /** Every agent has signed stamps, against which it could test guesses. This many hexadecimal digits are 128 bits. */
     private static final int MIN_SECRET_LENGTH = 32;

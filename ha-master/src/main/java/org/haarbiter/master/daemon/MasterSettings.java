@@ -74,8 +74,7 @@ public record MasterSettings(
      * @param auditMaxMegabytes the size limit of the audit log with its rotated files
      * @param backups the scheduled backups
      */
-    public record Storage(
-            Path dataDirectory, Path auditFile, int auditMaxMegabytes, Backups backups) {}
+    public record Storage(Path dataDirectory, Path auditFile, int auditMaxMegabytes, Backups backups) {}
 
     /**
      * The settings of the scheduled backups.
@@ -177,7 +176,17 @@ public record MasterSettings(
     private MasterSettings withListedName() {
         String listed = masters.containsKey(name) ? name : masters.firstKey();
         return new MasterSettings(
-                clusterId, listed, masters, join, storage, timing, onQuorumLoss, security, filesDirectory, initial, log);
+                clusterId,
+                listed,
+                masters,
+                join,
+                storage,
+                timing,
+                onQuorumLoss,
+                security,
+                filesDirectory,
+                initial,
+                log);
     }
 
     /** Reads the file without validating the initial settings. */

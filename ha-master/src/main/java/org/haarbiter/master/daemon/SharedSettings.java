@@ -161,9 +161,7 @@ public record SharedSettings(
                 return new DnsView.Provider(
                         DnsView.Provider.Kind.RFC2136, rfc2136.updateServer().toString());
             }
-            return provider == null
-                    ? DnsView.Provider.NONE
-                    : new DnsView.Provider(DnsView.Provider.Kind.EMBEDDED, "");
+            return provider == null ? DnsView.Provider.NONE : new DnsView.Provider(DnsView.Provider.Kind.EMBEDDED, "");
         }
     }
 
@@ -305,10 +303,7 @@ public record SharedSettings(
                 "max-millis",
                 maxMillis,
                 "must be at least initial-millis, " + initialMillis);
-        return new FailoverCooldown(
-                initialMillis,
-                maxMillis,
-                FailoverCooldown.DEFAULTS.resetAfterMillis());
+        return new FailoverCooldown(initialMillis, maxMillis, FailoverCooldown.DEFAULTS.resetAfterMillis());
     }
 
     private static RebuildLimits rebuilds(SettingsSection section) {
@@ -356,7 +351,8 @@ public record SharedSettings(
                         .withRebuild(rebuildPolicy)
                         .withSurvive(root.oneOf("survive", Survival.AUTO)),
                 (problem == null ? asynchronous : fallback).withPromotion(promotion),
-                policy(root.section("elasticsearch"), timing, Policy.LOSSLESS, "max-lag-transactions").withPromotion(promotion),
+                policy(root.section("elasticsearch"), timing, Policy.LOSSLESS, "max-lag-transactions")
+                        .withPromotion(promotion),
                 root.oneOf("adoption", AdoptionMode.MANUAL),
                 namesRebuild);
     }

@@ -70,8 +70,7 @@ class MasterSettingsTest {
     }
 
     private SharedSettings shared(String yaml) throws IOException {
-        MasterSettings local =
-                read(MASTERS, "m1", "files-directory: .\n");
+        MasterSettings local = read(MASTERS, "m1", "files-directory: .\n");
         return SettingsReader.text("shared", yaml).read(root -> SharedSettings.read(root, local));
     }
 

@@ -550,7 +550,9 @@ public final class DnsConformance implements Callable<Integer> {
                 address,
                 "a signature of an unknown key: REFUSED without TSIG support, else NOTAUTH (RFC 8945)",
                 query,
-                m -> expect(m.getHeader().getRcode() == (m.getTSIG() == null ? Rcode.REFUSED : Rcode.NOTAUTH), "rcode " + Rcode.string(m.getHeader().getRcode())));
+                m -> expect(
+                        m.getHeader().getRcode() == (m.getTSIG() == null ? Rcode.REFUSED : Rcode.NOTAUTH),
+                        "rcode " + Rcode.string(m.getHeader().getRcode())));
         check("unauthorized AXFR: REFUSED or NOTAUTH", () -> {
             int rcode =
                     new Message(DnsExchange.tcp(address, query(ZONE, Type.AXFR).toWire())).getRcode();

@@ -44,8 +44,8 @@ class EndpointsTest {
         for (String endpoint : List.of("a", "b", "c")) {
             serve(endpoint);
         }
-        arbiter = new MemoryArbiter(
-                directory, new Timing(100, 1_500, 3_000, 500, 10, 250, 1_500, 1_000, 3_000, 250), 3);
+        arbiter =
+                new MemoryArbiter(directory, new Timing(100, 1_500, 3_000, 500, 10, 250, 1_500, 1_000, 3_000, 250), 3);
         arbiter.startMasters();
         arbiter.command(
                 new AdminCommand.SetEndpoints("shop", CommandArguments.toSpec(initialGroup()), "ann", "shop frontend"));

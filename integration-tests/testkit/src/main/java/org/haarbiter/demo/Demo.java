@@ -400,8 +400,8 @@ public final class Demo implements Callable<Integer> {
                     cluster.recover(START_TIMEOUT);
                     log("the group has recovered");
                 } catch (IOException | IllegalStateException | ConditionTimeoutException e) {
-                    log("the group has not recovered (scripts/bin/hactl why " + TestCluster.GROUP + " shows the reason): "
-                            + e.getMessage());
+                    log("the group has not recovered (scripts/bin/hactl why " + TestCluster.GROUP
+                            + " shows the reason): " + e.getMessage());
                 }
             }
         }

@@ -1,7 +1,5 @@
 package org.haarbiter.dns.server;
 
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.Executors;
 import io.netty.bootstrap.Bootstrap;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.buffer.ByteBufAllocator;
@@ -33,6 +31,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
@@ -54,7 +54,6 @@ import org.slf4j.LoggerFactory;
  */
 public final class AuthoritativeServer implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(AuthoritativeServer.class);
-
 
     /** Every second response over the rate limit is truncated instead of dropped, which is also BIND's default. */
     private static final int RATE_LIMIT_SLIP = 2;
@@ -123,7 +122,8 @@ public final class AuthoritativeServer implements AutoCloseable {
                 epoll ? EpollIoHandler.newFactory() : NioIoHandler.newFactory());
         // 1 MB chunks and one arena per thread: a batch and its responses need at most 200 KB.
         this.allocator = new PooledByteBufAllocator(true, 0, settings.threads(), 8_192, 7, 256, 64, true);
-        this.regionsReloader = Executors.newSingleThreadScheduledExecutor(new DefaultThreadFactory("dns-regions", true));
+        this.regionsReloader =
+                Executors.newSingleThreadScheduledExecutor(new DefaultThreadFactory("dns-regions", true));
     }
 
     private static byte[] cookieSecret(DnsServerSettings settings) {
@@ -254,8 +254,8 @@ public final class AuthoritativeServer implements AutoCloseable {
     public synchronized ServeOutcome serve(ZoneContents contents) {
         Catalog.Zone zone = catalog.zone(contents.origin());
         if (zone == null) {
-            throw new IllegalArgumentException("zone: " + contents.origin() + " (must be one of "
-                    + settings.zones() + ")");
+            throw new IllegalArgumentException(
+                    "zone: " + contents.origin() + " (must be one of " + settings.zones() + ")");
         }
         ZoneSnapshot before = zone.snapshot;
         if (before != null && !ZoneContents.isNewer(contents.serial(), before.contents.serial())) {

@@ -169,7 +169,7 @@ public record DnsServerSettings(
                                 "'" + name + "'",
                                 "must be a domain name of at most 255 bytes, with labels of 1 to 63 letters, digits, '-' or '_'"));
             }
-            }
+        }
     }
 
     private static void checkRegions(List<String> regions, @Nullable Path file, List<ValidationError> errors) {
@@ -226,7 +226,8 @@ public record DnsServerSettings(
             return new DnsServerSettings(
                     listen,
                     section.intAt("threads", 1, 1, 64),
-                    serverId, List.of(zone),
+                    serverId,
+                    List.of(zone),
                     new RateLimit(
                             rateSection.intAt(
                                     "responses-per-second", RateLimit.DEFAULTS.responsesPerSecond(), 0, 1_000_000),
@@ -294,7 +295,6 @@ public record DnsServerSettings(
     /** The settings as text, without the secret. */
     @Override
     public String toString() {
-        return "zones " + zones + " at " + listen + ", " + rateLimit + ", regions "
-                + regions;
+        return "zones " + zones + " at " + listen + ", " + rateLimit + ", regions " + regions;
     }
 }

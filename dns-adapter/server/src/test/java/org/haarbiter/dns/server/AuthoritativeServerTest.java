@@ -1,14 +1,13 @@
 package org.haarbiter.dns.server;
 
-import java.net.InetSocketAddress;
-import java.nio.ByteBuffer;
-import org.xbill.DNS.TSIG;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.io.EOFException;
 import java.io.IOException;
+import java.net.InetSocketAddress;
 import java.net.Socket;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashSet;
@@ -40,6 +39,7 @@ import org.xbill.DNS.Rcode;
 import org.xbill.DNS.Record;
 import org.xbill.DNS.SOARecord;
 import org.xbill.DNS.Section;
+import org.xbill.DNS.TSIG;
 import org.xbill.DNS.TXTRecord;
 import org.xbill.DNS.Type;
 
@@ -387,8 +387,12 @@ class AuthoritativeServerTest {
         Message signed = DnsFixtures.newQuery("orders-rw.db.test.", Type.A);
         TSIG key = new TSIG(TSIG.HMAC_SHA256, Name.fromConstantString("k1."), new byte[32]);
         signed.addRecord(key.generate(signed, signed.toWire(), Rcode.NOERROR, null), Section.ADDITIONAL);
-        for (Message query : List.of(signed, DnsFixtures.newQuery(DnsFixtures.ZONE, Type.AXFR), DnsFixtures.newQuery(DnsFixtures.ZONE, Type.IXFR))) {
-            for (Message response : List.of(DnsFixtures.resolve(SERVER, query), new Message(DnsFixtures.queryTcp(SERVER, query.toWire())))) {
+        for (Message query : List.of(
+                signed,
+                DnsFixtures.newQuery(DnsFixtures.ZONE, Type.AXFR),
+                DnsFixtures.newQuery(DnsFixtures.ZONE, Type.IXFR))) {
+            for (Message response : List.of(
+                    DnsFixtures.resolve(SERVER, query), new Message(DnsFixtures.queryTcp(SERVER, query.toWire())))) {
                 assertThat(response.getRcode()).isEqualTo(Rcode.REFUSED);
                 assertThat(answers(response)).isEmpty();
             }
@@ -409,9 +413,13 @@ class AuthoritativeServerTest {
             queries.putShort((short) query.length).put(query);
         }
         List<Socket> sockets = new ArrayList<>();
-        try (AuthoritativeServer dedicated = new AuthoritativeServer(DnsFixtures.settings(address), () -> new Staleness(0, 0))) {
+        try (AuthoritativeServer dedicated =
+                new AuthoritativeServer(DnsFixtures.settings(address), () -> new Staleness(0, 0))) {
             dedicated.start();
-            dedicated.serve(DnsFixtures.zone(1).next(2).put("large", new RecordSet(RecordType.TXT, 1, texts)).build());
+            dedicated.serve(DnsFixtures.zone(1)
+                    .next(2)
+                    .put("large", new RecordSet(RecordType.TXT, 1, texts))
+                    .build());
             for (int i = 0; i < 30; i++) {
                 sockets.add(connectSlowReader(address));
                 sockets.get(i).getOutputStream().write(queries.array());

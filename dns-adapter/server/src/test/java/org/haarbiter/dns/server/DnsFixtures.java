@@ -88,14 +88,11 @@ final class DnsFixtures {
     }
 
     static DnsServerSettings settings(HostPort listen) {
-        return settings(
-                listen, new DnsServerSettings.RateLimit(0, List.of()), null);
+        return settings(listen, new DnsServerSettings.RateLimit(0, List.of()), null);
     }
 
     static DnsServerSettings settings(
-            HostPort listen,
-            DnsServerSettings.RateLimit rateLimit,
-            @Nullable Path regionsFile) {
+            HostPort listen, DnsServerSettings.RateLimit rateLimit, @Nullable Path regionsFile) {
         return new DnsServerSettings(
                 List.of(listen),
                 1,

@@ -50,8 +50,7 @@ class RegionsTest {
                 10.2.7.0/24 north
                 fd00:2::/32 south
                 """);
-        DnsServerSettings settings = DnsFixtures.settings(
-                address, new DnsServerSettings.RateLimit(0, List.of()), file);
+        DnsServerSettings settings = DnsFixtures.settings(address, new DnsServerSettings.RateLimit(0, List.of()), file);
         server = new AuthoritativeServer(settings, () -> new Staleness(0, 0));
         server.start();
         server.serve(DnsFixtures.zone(1)
@@ -228,10 +227,8 @@ class RegionsTest {
     @Test
     void invalidFileFailsStartup() throws IOException {
         Files.writeString(file, "10.1.0.0/16\n");
-        DnsServerSettings settings = DnsFixtures.settings(
-                DnsFixtures.freeEndpoint(),
-                new DnsServerSettings.RateLimit(0, List.of()),
-                file);
+        DnsServerSettings settings =
+                DnsFixtures.settings(DnsFixtures.freeEndpoint(), new DnsServerSettings.RateLimit(0, List.of()), file);
         try (AuthoritativeServer second = new AuthoritativeServer(settings, () -> new Staleness(0, 0))) {
             assertThatThrownBy(second::start)
                     .isInstanceOf(IOException.class)
@@ -241,10 +238,8 @@ class RegionsTest {
 
     @Test
     void ignoresClientSubnetFromUntrustedResolver() throws IOException {
-        DnsServerSettings base = DnsFixtures.settings(
-                DnsFixtures.freeEndpoint(),
-                new DnsServerSettings.RateLimit(0, List.of()),
-                file);
+        DnsServerSettings base =
+                DnsFixtures.settings(DnsFixtures.freeEndpoint(), new DnsServerSettings.RateLimit(0, List.of()), file);
         DnsServerSettings restricted = new DnsServerSettings(
                 base.listen(),
                 1,

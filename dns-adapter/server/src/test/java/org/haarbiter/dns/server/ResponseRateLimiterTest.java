@@ -1,11 +1,11 @@
 package org.haarbiter.dns.server;
 
-import java.net.InetSocketAddress;
-import java.net.DatagramPacket;
-import java.net.DatagramSocket;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
+import java.net.DatagramPacket;
+import java.net.DatagramSocket;
+import java.net.InetSocketAddress;
 import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
@@ -87,17 +87,14 @@ class ResponseRateLimiterTest {
     void limitsOnlyUdpWithoutValidCookie() throws IOException {
         HostPort address = DnsFixtures.freeEndpoint();
         DnsServerSettings settings = DnsFixtures.settings(
-                address,
-                new DnsServerSettings.RateLimit(1, List.of(Cidr.parse("192.0.2.0/24"))),
-                null);
+                address, new DnsServerSettings.RateLimit(1, List.of(Cidr.parse("192.0.2.0/24"))), null);
         // The clock is frozen, so no tokens are refilled.
         try (AuthoritativeServer server =
                 new AuthoritativeServer(settings, () -> new Staleness(0, 0), () -> SECOND, true)) {
             server.start();
             server.serve(DnsFixtures.zone(1));
             Message query = DnsFixtures.newQuery("orders-rw.db.test.", Type.A);
-            assertThat(sendTwice(address, query).getSection(Section.ANSWER))
-                    .hasSize(1);
+            assertThat(sendTwice(address, query).getSection(Section.ANSWER)).hasSize(1);
             Message slipped = sendTwice(address, query);
             assertThat(slipped.getHeader().getFlag(Flags.TC)).isTrue();
             assertThat(slipped.getSection(Section.ANSWER)).isEmpty();

@@ -81,8 +81,7 @@ public final class RedisEngine implements Engine {
         this.fenceConnection = new ReconnectingRedisConnection(connections);
         this.connectionReset = new ConnectionReset(settings.address());
         this.marker = new RebuildMarker(settings.stateDirectory());
-        this.exitHandler =
-                new ExitHandler(settings.address(), connectionReset);
+        this.exitHandler = new ExitHandler(settings.address(), connectionReset);
         PersistenceLossEstimator lossEstimator =
                 new PersistenceLossEstimator(settings.stateDirectory(), this::dataDirectory);
         this.housekeeper = new RedisHousekeeper(

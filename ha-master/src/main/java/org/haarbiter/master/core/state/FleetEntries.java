@@ -177,8 +177,7 @@ public final class FleetEntries {
 
     /** An operator has cleared the group's failover cooldown. */
     @LogEntry.Kind("cooldown-cleared")
-    public record CooldownCleared(String group, String actor, String reason, long timestampMillis)
-            implements OfGroup {
+    public record CooldownCleared(String group, String actor, String reason, long timestampMillis) implements OfGroup {
         @Override
         public @Nullable GroupChange change(Group current, ClusterState state, long index) {
             if (current.history().consecutiveFailovers().count() == 0) {

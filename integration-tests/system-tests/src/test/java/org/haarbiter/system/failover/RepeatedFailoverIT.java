@@ -84,6 +84,7 @@ class RepeatedFailoverIT {
     }
 
     private static CommandOutput ack(TestCluster cluster) throws Exception {
-        return HactlRunner.capture(cluster, "clear-cooldown", TestCluster.GROUP, "--reason", "the hosts are being checked");
+        return HactlRunner.capture(
+                cluster, "clear-cooldown", TestCluster.GROUP, "--reason", "the hosts are being checked");
     }
 }

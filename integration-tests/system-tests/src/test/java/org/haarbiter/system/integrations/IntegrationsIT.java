@@ -186,7 +186,11 @@ class IntegrationsIT {
     void readersAreSentToNearestSite() {
         String primary = cluster.awaitSteady(TIMEOUT).address().host();
         await("the read name to resolve to the southern replica, or to all replicas if there is none", () -> {
-            List<String> replicas = cluster.servers().group().servers().stream().map(server -> server.address().host()).filter(host -> !host.equals(primary)).sorted().toList();
+            List<String> replicas = cluster.servers().group().servers().stream()
+                    .map(server -> server.address().host())
+                    .filter(host -> !host.equals(primary))
+                    .sorted()
+                    .toList();
             List<String> south = cluster.servers().group().servers().stream()
                     .filter(server -> cluster.servers().siteOf(server).equals("south"))
                     .map(server -> server.address().host())

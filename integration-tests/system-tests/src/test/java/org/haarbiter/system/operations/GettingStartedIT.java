@@ -88,7 +88,8 @@ class GettingStartedIT {
         runTutorial("mysql", conf("agent/ha-agent.yaml"), noOverrides, (workDir, specs) -> {
             List<SqlServer> servers = new ArrayList<>();
             for (ServerSpec spec : specs) {
-                servers.add(startSqlServer(new MysqlServer(spec), spec, conf("servers/mysql-fenced.cnf") + SMALL_MYSQL_CONFIG));
+                servers.add(startSqlServer(
+                        new MysqlServer(spec), spec, conf("servers/mysql-fenced.cnf") + SMALL_MYSQL_CONFIG));
             }
             return setUpReplication(servers, section("On MySQL", "On MariaDB"));
         });
@@ -102,7 +103,8 @@ class GettingStartedIT {
                 servers.add(startSqlServer(
                         new MariadbServer(spec),
                         spec,
-                        conf("servers/mariadb-fenced.cnf") + "innodb_buffer_pool_size=32M\ninnodb_log_file_size=64M\n"));
+                        conf("servers/mariadb-fenced.cnf")
+                                + "innodb_buffer_pool_size=32M\ninnodb_log_file_size=64M\n"));
             }
             return setUpReplication(servers, section("On MariaDB", "3. **Start the master.**"));
         });

@@ -1,6 +1,5 @@
 package org.haarbiter.system.packaging;
 
-import org.haarbiter.testkit.cluster.DaemonSetup;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.haarbiter.system.packaging.RollingRestart.MEMBERS;
 import static org.haarbiter.system.packaging.RollingRestart.TIMEOUT;
@@ -22,6 +21,7 @@ import org.haarbiter.testkit.Checkout;
 import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.cluster.CommandOutput;
+import org.haarbiter.testkit.cluster.DaemonSetup;
 import org.haarbiter.testkit.cluster.HactlRunner;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;

@@ -94,8 +94,7 @@ class Java21IT {
     /** Links the build into a directory that has its own CDS archives. A master with TLS becomes the leader while they are created. */
     private void install() throws IOException, InterruptedException {
         Path scripts = Files.createDirectories(home.resolve("scripts/bin"));
-        for (String name :
-                List.of("launch.sh", "archive-classes.sh", "ha-master", "ha-agent", "hactl")) {
+        for (String name : List.of("launch.sh", "archive-classes.sh", "ha-master", "ha-agent", "hactl")) {
             Files.copy(Path.of(Checkout.launcher(name)), scripts.resolve(name), StandardCopyOption.COPY_ATTRIBUTES);
         }
         Files.writeString(scripts.resolve("launch.sh"), "JAVA_HOME='" + javaHome + "'\n", StandardOpenOption.APPEND);

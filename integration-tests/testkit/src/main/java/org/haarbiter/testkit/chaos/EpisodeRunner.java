@@ -147,7 +147,8 @@ final class EpisodeRunner {
         cluster.api().await(TestCluster.GROUP, "is redundant", START_TIMEOUT, this::isRedundant);
         if (soak == null) {
             // The cooldown would double with each episode. This is rejected if there is none.
-            cluster.api().submit(new AdminCommand.ClearCooldown(TestCluster.GROUP, "chaos", "a new episode"), START_TIMEOUT);
+            cluster.api()
+                    .submit(new AdminCommand.ClearCooldown(TestCluster.GROUP, "chaos", "a new episode"), START_TIMEOUT);
         }
         if (leader != null) {
             cluster.masters().transferLeadership(leader, START_TIMEOUT);

@@ -16,7 +16,8 @@ public interface DaemonSetup {
     DaemonSetup FREQUENT_SNAPSHOTS = new DaemonSetup() {
         @Override
         public List<String> environment(Daemon daemon) {
-            return List.of("HA_ARBITER_JAVA_OPTIONS=-Dhaarbiter.test.snapshotEveryEntries=10 " + System.getenv().getOrDefault("HA_ARBITER_JAVA_OPTIONS", ""));
+            return List.of("HA_ARBITER_JAVA_OPTIONS=-Dhaarbiter.test.snapshotEveryEntries=10 "
+                    + System.getenv().getOrDefault("HA_ARBITER_JAVA_OPTIONS", ""));
         }
     };
 

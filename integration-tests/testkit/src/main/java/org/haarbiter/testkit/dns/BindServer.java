@@ -60,8 +60,7 @@ public final class BindServer implements AutoCloseable {
      * @param zone the zone's name, such as {@code ha.test}
      * @param key the key that signs updates and transfers
      */
-    public static BindServer primary(
-            Path directory, HostPort address, String zone, ZoneKey key, Host host) {
+    public static BindServer primary(Path directory, HostPort address, String zone, ZoneKey key, Host host) {
         String configuration = options(directory, address, key)
                 + "zone \"" + zone + "\" {\n"
                 + "  type primary; file \"zone.db\";\n"

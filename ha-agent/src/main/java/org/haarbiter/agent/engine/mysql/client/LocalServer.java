@@ -43,8 +43,7 @@ public final class LocalServer {
         this.channelTls = new ChannelTls(settings.replicationTls());
         this.locator = new SqlProcessLocator(settings.socket(), settings.dataDirectory());
         this.connectionReset = new ConnectionReset(settings.address());
-        this.exitHandler =
-                new ExitHandler(settings.address(), connectionReset);
+        this.exitHandler = new ExitHandler(settings.address(), connectionReset);
         this.monitor = new ServerMonitor<>(
                 settings.address(),
                 probe,
