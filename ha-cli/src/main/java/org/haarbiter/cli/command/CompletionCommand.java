@@ -1,6 +1,7 @@
 package org.haarbiter.cli.command;
 
 import org.haarbiter.cli.ExitCode;
+import org.haarbiter.cli.command.base.HactlCommand;
 import picocli.AutoComplete;
 import picocli.CommandLine.Command;
 
@@ -10,7 +11,7 @@ import picocli.CommandLine.Command;
         description = "Prints a completion script for bash and zsh. Load it with: source <(hactl completion)")
 final class CompletionCommand extends HactlCommand {
     @Override
-    int run() {
+    public int run() {
         out().print(AutoComplete.bash("hactl", new Hactl(hactl().context()).commandLine()));
         return ExitCode.OK;
     }

@@ -1,6 +1,5 @@
 package org.haarbiter.cli.command;
 
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -9,13 +8,54 @@ import org.haarbiter.cli.CliEnvironment;
 import org.haarbiter.cli.CliException;
 import org.haarbiter.cli.ExitCode;
 import org.haarbiter.cli.client.AdminClient;
-import org.haarbiter.cli.client.ClientConfig;
-import org.haarbiter.cli.client.Clusters;
-import org.haarbiter.cli.output.ProblemPrinter;
-import org.haarbiter.cli.output.TablePrinter;
-import org.haarbiter.cli.output.YamlText;
+import org.haarbiter.cli.command.base.CliSession;
+import org.haarbiter.cli.command.base.HactlCommand;
+import org.haarbiter.cli.command.base.UsageErrors;
+import org.haarbiter.cli.command.changes.ChangesCommand;
+import org.haarbiter.cli.command.changes.FreezeCommand;
+import org.haarbiter.cli.command.changes.MarkCommand;
+import org.haarbiter.cli.command.changes.UndoCommand;
+import org.haarbiter.cli.command.changes.UnfreezeCommand;
+import org.haarbiter.cli.command.diagnosis.AckWarningCommand;
+import org.haarbiter.cli.command.diagnosis.CheckCommand;
+import org.haarbiter.cli.command.diagnosis.ExplainCommand;
+import org.haarbiter.cli.command.diagnosis.InspectCommand;
+import org.haarbiter.cli.command.diagnosis.LogCommand;
+import org.haarbiter.cli.command.diagnosis.ReportCommand;
+import org.haarbiter.cli.command.diagnosis.SendReportCommand;
+import org.haarbiter.cli.command.diagnosis.WhyCommand;
+import org.haarbiter.cli.command.groups.AdoptCommand;
+import org.haarbiter.cli.command.groups.GroupCommand;
+import org.haarbiter.cli.command.groups.MemberCommand;
+import org.haarbiter.cli.command.groups.ReleaseCommand;
+import org.haarbiter.cli.command.groups.StatusCommand;
+import org.haarbiter.cli.command.groups.TopologyCommand;
+import org.haarbiter.cli.command.groups.WatchCommand;
+import org.haarbiter.cli.command.maintenance.DowntimeCommand;
+import org.haarbiter.cli.command.maintenance.FenceCommand;
+import org.haarbiter.cli.command.maintenance.PauseCommand;
+import org.haarbiter.cli.command.maintenance.RebuildCommand;
+import org.haarbiter.cli.command.maintenance.ResumeCommand;
+import org.haarbiter.cli.command.maintenance.UnfenceCommand;
+import org.haarbiter.cli.command.masters.BackupCommand;
+import org.haarbiter.cli.command.masters.CertificateCommand;
+import org.haarbiter.cli.command.masters.ConfigCommand;
+import org.haarbiter.cli.command.masters.MasterCommand;
+import org.haarbiter.cli.command.masters.TokenCommand;
+import org.haarbiter.cli.command.masters.UserCommand;
+import org.haarbiter.cli.command.routing.DnsCommand;
+import org.haarbiter.cli.command.routing.EndpointCommand;
+import org.haarbiter.cli.command.routing.TrafficClassCommand;
+import org.haarbiter.cli.command.switching.ClearCooldownCommand;
+import org.haarbiter.cli.command.switching.DemoteCommand;
+import org.haarbiter.cli.command.switching.DrillCommand;
+import org.haarbiter.cli.command.switching.EvacuateCommand;
+import org.haarbiter.cli.command.switching.FailbackCommand;
+import org.haarbiter.cli.command.switching.FailoverCommand;
+import org.haarbiter.cli.command.switching.PlanCommand;
+import org.haarbiter.cli.command.switching.PromoteCommand;
+import org.haarbiter.cli.command.switching.SwitchoverCommand;
 import org.haarbiter.common.transport.HostNames;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -45,7 +85,7 @@ import picocli.CommandLine.UnmatchedArgumentException;
             "8:hactl check or inspect found problems, and the worst is a warning",
             "9:hactl check or inspect found a critical problem"
         })
-public final class Hactl {
+public final class Hactl extends CliSession {
 
     /** Commands with a common purpose, which the help lists under one heading. */
     record Category(String title, List<Class<?>> commands) {
@@ -116,92 +156,12 @@ public final class Hactl {
                     BackupCommand.class),
             new Category("Other commands", HelpCommand.class, VersionCommand.class, CompletionCommand.class));
 
-    /** The output format. */
-    enum Output {
-        /** Human-readable text. */
-        table,
-        /** The raw API response: one JSON object. */
-        json,
-        /** The API response as YAML, one document per object. */
-        yaml,
-        /** An HTML page. */
-        html
-    }
-
     /**
      * The machine-readable form of an error that hactl detected itself. It has the fields of the API's errors.
      *
      * @param error see {@link ExitCode#errorName}
      */
     record ErrorReport(String error, String message) {}
-
-    private final CliEnvironment context;
-
-    @Option(
-            names = "--masters",
-            scope = ScopeType.INHERIT,
-            paramLabel = "HOST:PORT,...",
-            description = "The masters' admin addresses (default: $HA_MASTERS, or 'masters' in"
-                    + " ~/.config/ha-arbiter/hactl.yaml or /etc/ha-arbiter/hactl.yaml).")
-    private @Nullable String masters;
-
-    @Option(
-            names = "--cluster",
-            scope = ScopeType.INHERIT,
-            paramLabel = "NAME",
-            description = "The arbiter cluster, one of 'clusters' in hactl.yaml (default: $HA_CLUSTER, or the one that"
-                    + " manages the group).")
-    private @Nullable String cluster;
-
-    @Option(
-            names = "--ca",
-            scope = ScopeType.INHERIT,
-            paramLabel = "FILE",
-            description =
-                    "The CA certificate that verifies the masters (default: $HA_CA, or 'ca' in hactl.yaml). With a CA,"
-                            + " hactl uses HTTPS, otherwise HTTP.")
-    private @Nullable Path ca;
-
-    @Option(
-            names = "--cert",
-            scope = ScopeType.INHERIT,
-            paramLabel = "FILE",
-            description = "Your client certificate (default: $HA_CERT, or 'certificate' in hactl.yaml).")
-    private @Nullable Path certificate;
-
-    @Option(
-            names = "--key",
-            scope = ScopeType.INHERIT,
-            paramLabel = "FILE",
-            description = "Your private key, readable only by you (default: $HA_KEY, or 'key' in hactl.yaml).")
-    private @Nullable Path key;
-
-    @Option(
-            names = "--token-file",
-            scope = ScopeType.INHERIT,
-            paramLabel = "FILE",
-            description = "A file with your token, readable only by you (default: $HA_TOKEN_FILE, or 'token-file' in"
-                    + " hactl.yaml).")
-    private @Nullable Path tokenFile;
-
-    @Option(
-            names = "--timeout",
-            scope = ScopeType.INHERIT,
-            paramLabel = "SECONDS",
-            defaultValue = "10",
-            description = "The maximum time to wait for a response (default: ${DEFAULT-VALUE}).")
-    private double timeoutSeconds;
-
-    @Option(
-            names = {"-o", "--output"},
-            scope = ScopeType.INHERIT,
-            paramLabel = "FORMAT",
-            defaultValue = "table",
-            description = "table, json or yaml; for hactl report also html (default: ${DEFAULT-VALUE}).")
-    private Output output = Output.table;
-
-    @Option(names = "--no-color", scope = ScopeType.INHERIT, description = "Disable colours, even on a terminal.")
-    private boolean noColor;
 
     @Option(
             names = {"-h", "--help"},
@@ -216,11 +176,8 @@ public final class Hactl {
             description = "Show the version of hactl.")
     private boolean version;
 
-    /** Whether a response has been printed, in which case an error is not printed as a second object. */
-    private boolean printed;
-
     Hactl(CliEnvironment context) {
-        this.context = context;
+        super(context);
     }
 
     /** Runs one command and exits with its exit code. */
@@ -252,11 +209,11 @@ public final class Hactl {
             path.add(parsed.commandSpec().name());
         }
         if (help) {
-            context.out().print(HelpCommand.help(this, path));
+            context().out().print(HelpCommand.help(this, path));
             return ExitCode.OK;
         }
         if (version) {
-            context.out().println(VersionCommand.clientVersion());
+            context().out().println(VersionCommand.clientVersion());
             return ExitCode.OK;
         }
         if (!(parsed.commandSpec().userObject() instanceof HactlCommand command)) {
@@ -299,15 +256,15 @@ public final class Hactl {
     /** Prints the error on standard error and, for JSON or YAML output, as an object on standard output. */
     private int report(CliException error) {
         String message = String.valueOf(error.getMessage());
-        context.err().println("hactl: " + message);
+        context().err().println("hactl: " + message);
         try {
             if (isMachineOutput() && !error.json().isEmpty()) {
                 print(error.json());
-            } else if (isMachineOutput() && !isHtml() && !printed) {
+            } else if (isMachineOutput() && !isHtml() && !hasPrinted()) {
                 print(AdminClient.toJson(new ErrorReport(ExitCode.errorName(error.exitCode()), message)));
             }
         } catch (CliException e) {
-            context.err().println("hactl: " + e.getMessage());
+            context().err().println("hactl: " + e.getMessage());
         }
         return error.exitCode();
     }
@@ -336,76 +293,5 @@ public final class Hactl {
             }
         }
         return commandLine;
-    }
-
-    private boolean useColor() {
-        return context.terminal() && !noColor && !context.environment().containsKey("NO_COLOR");
-    }
-
-    CliEnvironment context() {
-        return context;
-    }
-
-    /** Whether the output is machine-readable, in which case nothing else is written to standard output. */
-    boolean isMachineOutput() {
-        return output != Output.table;
-    }
-
-    boolean isHtml() {
-        return output == Output.html;
-    }
-
-    /** Prints an API response in the requested format. */
-    void print(String json) throws CliException {
-        printed = true;
-        if (output == Output.yaml) {
-            context.out().print(YamlText.of(json));
-        } else {
-            context.out().println(json);
-        }
-    }
-
-    TablePrinter printer() {
-        return new TablePrinter(useColor() && !isMachineOutput());
-    }
-
-    ProblemPrinter problemPrinter() {
-        return new ProblemPrinter(context.out(), printer());
-    }
-
-    /** All configured clusters, regardless of {@code --cluster}; at least one. */
-    Clusters clusters() throws CliException {
-        Clusters clusters = optionalClusters();
-        if (clusters.isEmpty()) {
-            throw new CliException(
-                    ExitCode.USAGE,
-                    "no masters are configured: give --masters HOST:PORT,... (their admin addresses), set"
-                            + " HA_MASTERS, or write 'masters: [\"HOST:PORT\"]' to "
-                            + context.settingsFiles().get(0));
-        }
-        return clusters;
-    }
-
-    /** All configured clusters; may be empty. */
-    Clusters optionalClusters() throws CliException {
-        String selected = cluster != null ? cluster : context.environment().getOrDefault("HA_CLUSTER", "");
-        return new Clusters(
-                ClientConfig.resolve(new ClientConfig.Options(masters, ca, certificate, key, tokenFile), context),
-                selected,
-                timeoutMillis(),
-                context.err());
-    }
-
-    /** The client of the selected cluster, or of the only one. */
-    AdminClient client() throws CliException {
-        return clusters().client(null);
-    }
-
-    /** The response timeout; 100 to 3,600,000 ms. */
-    int timeoutMillis() throws CliException {
-        if (!(timeoutSeconds >= 0.1 && timeoutSeconds <= 3_600)) {
-            throw new CliException(ExitCode.USAGE, "--timeout: " + timeoutSeconds + " (must be 0.1 to 3600 seconds)");
-        }
-        return (int) (timeoutSeconds * 1_000);
     }
 }

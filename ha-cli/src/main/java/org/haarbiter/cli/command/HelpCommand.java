@@ -4,6 +4,9 @@ import java.util.ArrayList;
 import java.util.List;
 import org.haarbiter.cli.CliException;
 import org.haarbiter.cli.ExitCode;
+import org.haarbiter.cli.command.base.CliSession;
+import org.haarbiter.cli.command.base.HactlCommand;
+import org.haarbiter.cli.command.base.UsageErrors;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
@@ -18,13 +21,13 @@ final class HelpCommand extends HactlCommand {
     private List<String> names = new ArrayList<>();
 
     @Override
-    int run() throws CliException {
+    public int run() throws CliException {
         out().print(help(hactl(), names));
         return ExitCode.OK;
     }
 
     /** The help of the command with this path below {@code hactl}; the overview if the path is empty. */
-    static String help(Hactl hactl, List<String> path) throws CliException {
+    static String help(CliSession hactl, List<String> path) throws CliException {
         CommandSpec command = new Hactl(hactl.context()).commandLine().getCommandSpec();
         for (String name : path) {
             CommandLine subcommand = command.subcommands().get(name);

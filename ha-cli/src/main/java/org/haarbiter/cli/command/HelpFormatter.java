@@ -1,13 +1,11 @@
 package org.haarbiter.cli.command;
 
-import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.stream.Collectors;
+import org.haarbiter.cli.command.base.CommandSyntax;
 import org.haarbiter.cli.output.TablePrinter;
-import picocli.CommandLine.Model.ArgGroupSpec;
 import picocli.CommandLine.Model.ArgSpec;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
@@ -31,7 +29,7 @@ final class HelpFormatter {
 
     /** The help of a command; for the root command, which must have all subcommands loaded, the overview. */
     String format(CommandSpec command) {
-        wrap("Usage: ", synopsis(command));
+        wrap("Usage: ", CommandSyntax.synopsis(command));
         for (String paragraph : command.usageMessage().description()) {
             text.append('\n');
             wrap("", paragraph);
@@ -72,7 +70,7 @@ final class HelpFormatter {
 
     private void arguments(String heading, List<? extends ArgSpec> arguments) {
         Map<String, String> rows = new LinkedHashMap<>();
-        arguments.forEach(argument -> rows.put(term(argument), String.join(" ", argument.description())));
+        arguments.forEach(argument -> rows.put(CommandSyntax.term(argument), String.join(" ", argument.description())));
         section(heading, rows, 0);
     }
 
@@ -113,32 +111,6 @@ final class HelpFormatter {
         text.append('\n');
     }
 
-    /** The command's name with its parameters and required options. */
-    static String synopsis(CommandSpec command) {
-        List<String> parts = new ArrayList<>(List.of(command.qualifiedName()));
-        if (!command.subcommands().isEmpty()) {
-            parts.add(command.userObject() instanceof ArbiterCommand ? "[COMMAND]" : "COMMAND");
-        }
-        for (ArgSpec parameter : command.positionalParameters()) {
-            if (parameter.group() == null) {
-                String label = parameter.paramLabel() + (parameter.isMultiValue() ? "..." : "");
-                parts.add(parameter.arity().min() == 0 ? "[" + label + "]" : label);
-            }
-        }
-        for (ArgGroupSpec group : command.argGroups()) {
-            if (group.multiplicity().min() > 0) {
-                parts.add(group.args().stream().map(HelpFormatter::usage).collect(Collectors.joining(" | ", "(", ")")));
-            }
-        }
-        for (OptionSpec option : command.options()) {
-            if (option.group() == null && option.required()) {
-                parts.add(usage(option));
-            }
-        }
-        parts.add("[OPTIONS]");
-        return String.join(" ", parts);
-    }
-
     /** The first sentence of the command's description, without the full stop. */
     static String summary(CommandSpec command) {
         String description = String.join(" ", command.usageMessage().description()) + " ";
@@ -148,24 +120,5 @@ final class HelpFormatter {
     /** The options that are not global. */
     static List<OptionSpec> ownOptions(CommandSpec command) {
         return command.options().stream().filter(option -> !option.inherited()).toList();
-    }
-
-    /** How an argument is given: {@code GROUP}, {@code --yes} or {@code --reason TEXT}. */
-    static String usage(ArgSpec argument) {
-        return argument instanceof OptionSpec option ? option.longestName() + value(option) : argument.paramLabel();
-    }
-
-    /** An argument with all of its names, such as {@code -o, --output FORMAT} or {@code --wait, --no-wait}. */
-    static String term(ArgSpec argument) {
-        if (!(argument instanceof OptionSpec option)) {
-            return argument.paramLabel();
-        }
-        return String.join(", ", option.names())
-                + (option.negatable() ? ", --no-" + option.longestName().substring(2) : "")
-                + value(option);
-    }
-
-    private static String value(OptionSpec option) {
-        return option.arity().max() == 0 ? "" : " " + option.paramLabel();
     }
 }

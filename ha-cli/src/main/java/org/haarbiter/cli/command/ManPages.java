@@ -15,6 +15,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.zip.GZIPOutputStream;
 import org.haarbiter.cli.CliEnvironment;
+import org.haarbiter.cli.command.base.CommandSyntax;
 import picocli.AutoComplete;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
@@ -73,7 +74,7 @@ public final class ManPages {
         String fullDescription = String.join(" ", description);
         page.append(".SH NAME\n").append(escape(name)).append(" \\- ").append(escape(HelpFormatter.summary(spec)));
         page.append("\n.SH SYNOPSIS\n")
-                .append(escape(HelpFormatter.synopsis(spec)))
+                .append(escape(CommandSyntax.synopsis(spec)))
                 .append("\n.SH DESCRIPTION\n")
                 .append(escape(fullDescription))
                 .append('\n');
@@ -93,7 +94,7 @@ public final class ManPages {
         }
         page.append(".SH OPTIONS\n");
         for (OptionSpec option : spec.options()) {
-            appendItem(page, HelpFormatter.term(option), option.description());
+            appendItem(page, CommandSyntax.term(option), option.description());
         }
         if (spec.parent() == null) {
             page.append(".SH EXIT STATUS\n");

@@ -7,6 +7,7 @@ import org.haarbiter.cli.CliException;
 import org.haarbiter.cli.ExitCode;
 import org.haarbiter.cli.client.AdminClient;
 import org.haarbiter.cli.client.Clusters;
+import org.haarbiter.cli.command.base.HactlCommand;
 import org.haarbiter.common.api.MastersView;
 import org.haarbiter.common.os.BuildVersion;
 import org.jspecify.annotations.Nullable;
@@ -38,7 +39,7 @@ final class VersionCommand extends HactlCommand {
             @Nullable String error) {}
 
     @Override
-    int run() throws CliException {
+    public int run() throws CliException {
         if (!hactl().isMachineOutput()) {
             out().println(clientVersion());
             out().flush();

@@ -1,4 +1,4 @@
-/** The entry point of {@code hactl} and its commands, one class per command. */
+/** The entry point of {@code hactl} and its help. The subpackages have the commands, one class for each. */
 @NullMarked
 package org.haarbiter.cli.command;
 

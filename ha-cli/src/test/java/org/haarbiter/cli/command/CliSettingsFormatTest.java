@@ -11,6 +11,8 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import org.haarbiter.cli.client.ClientConfig;
+import org.haarbiter.cli.command.groups.GroupFile;
+import org.haarbiter.cli.command.routing.EndpointFile;
 import org.haarbiter.common.formats.ReleasedFormats;
 import org.haarbiter.common.formats.ReleasedSettings;
 import org.haarbiter.common.model.MasterAddresses;

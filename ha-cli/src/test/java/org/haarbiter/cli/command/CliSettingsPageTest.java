@@ -2,6 +2,7 @@ package org.haarbiter.cli.command;
 
 import java.io.IOException;
 import org.haarbiter.cli.client.ClientConfig;
+import org.haarbiter.cli.command.groups.GroupFile;
 import org.haarbiter.common.docs.SettingsPage;
 import org.junit.jupiter.api.Test;
 

@@ -20,6 +20,10 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.haarbiter.cli.CliEnvironment;
+import org.haarbiter.cli.command.base.ArbiterCommand;
+import org.haarbiter.cli.command.base.CommandSyntax;
+import org.haarbiter.cli.command.diagnosis.CheckReport;
+import org.haarbiter.cli.command.diagnosis.TroubleshootingGuide;
 import org.haarbiter.common.api.AuditLogView;
 import org.haarbiter.common.api.CommandResult;
 import org.haarbiter.common.api.EndpointGroupView;
@@ -160,7 +164,7 @@ class HactlPageTest {
 
     private static String command(CommandSpec spec) {
         StringBuilder text = new StringBuilder("\n");
-        text.append("    ").append(HelpFormatter.synopsis(spec)).append("\n\n");
+        text.append("    ").append(CommandSyntax.synopsis(spec)).append("\n\n");
         text.append(String.join("\n\n", spec.usageMessage().description())).append('\n');
         List<OptionSpec> ownOptions = HelpFormatter.ownOptions(spec);
         if (!ownOptions.isEmpty() || !spec.positionalParameters().isEmpty()) {
@@ -178,7 +182,7 @@ class HactlPageTest {
     }
 
     private static String row(OptionSpec option) {
-        return "| `" + HelpFormatter.term(option) + "`"
+        return "| `" + CommandSyntax.term(option) + "`"
                 + (option.required() && option.group() == null ? " (required)" : "")
                 + " | " + describe(option) + " |\n";
     }

@@ -28,6 +28,7 @@ import java.util.stream.Stream;
 import org.assertj.core.api.InstanceOfAssertFactories;
 import org.haarbiter.cli.CliEnvironment;
 import org.haarbiter.cli.ExitCode;
+import org.haarbiter.cli.command.base.TimeParser;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;

@@ -1,0 +1,94 @@
+package org.haarbiter.cli.command.maintenance;
+
+import org.haarbiter.cli.CliException;
+import org.haarbiter.cli.ExitCode;
+import org.haarbiter.cli.client.AdminClient;
+import org.haarbiter.cli.command.base.Confirmation;
+import org.haarbiter.cli.command.base.MutatingCommand;
+import org.haarbiter.cli.output.ProblemPrinter;
+import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.common.api.GroupView;
+import org.haarbiter.common.api.MemberView;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+@Command(
+        name = "rebuild",
+        description = "Replaces a member's data with a clone of another member. Use it for a member that has diverged"
+                + " or cannot catch up. Errant transactions are first saved to a file on the member's host, and"
+                + " replication is restarted afterwards. Prompts for confirmation.")
+public final class RebuildCommand extends MutatingCommand {
+    private static final long POLL_MILLIS = 500;
+
+    @Parameters(index = "0", paramLabel = "GROUP", description = "The group's name.")
+    private String group = "";
+
+    @Parameters(index = "1", paramLabel = "MEMBER", description = "The member whose data is replaced.")
+    private String member = "";
+
+    @Option(
+            names = "--from",
+            paramLabel = "MEMBER",
+            description = "The donor (default: a healthy replica, or the primary if there is none).")
+    private String donor = "";
+
+    @Mixin
+    private Confirmation confirmation = new Confirmation();
+
+    @Option(
+            names = "--wait",
+            negatable = true,
+            defaultValue = "true",
+            fallbackValue = "true",
+            description = "Show the progress until the member replicates again (the default).")
+    private boolean wait;
+
+    @Option(
+            names = "--wait-timeout",
+            paramLabel = "SECONDS",
+            defaultValue = "86400",
+            description = "The maximum time to wait (default: ${DEFAULT-VALUE}).")
+    private int waitTimeoutSeconds;
+
+    @Override
+    protected int run(AdminClient client) throws CliException {
+        checkReason();
+        checkWaitTimeout(waitTimeoutSeconds, 604_800);
+        confirmation.require(hactl(), "All data of " + member + " will be replaced with the donor's.", member);
+        send(client, new AdminCommand.Rebuild(group, member, donor, 0, user(), reason()));
+        return wait ? awaitCompletion(client) : ExitCode.OK;
+    }
+
+    private int awaitCompletion(AdminClient client) throws CliException {
+        long deadline = System.nanoTime() + waitTimeoutSeconds * 1_000_000_000L;
+        String lastProgress = "";
+        while (true) {
+            GroupView view = fetchGroup(client, group);
+            MemberView memberView = view.members().stream()
+                    .filter(m -> m.name().equals(member))
+                    .findFirst()
+                    .orElseThrow(() -> new CliException(
+                            ExitCode.NOT_FOUND, "no member '" + member + "' in group '" + group + "' any more"));
+            if (memberView.role().equals("replica")) {
+                if (!hactl().isMachineOutput()) {
+                    out().println(member + " replicates from " + view.primary());
+                }
+                return ExitCode.OK;
+            }
+            String progress = ProblemPrinter.inline(memberView.problems());
+            if (!hactl().isMachineOutput() && !progress.equals(lastProgress)) {
+                out().println("  " + progress);
+                lastProgress = progress;
+            }
+            if (System.nanoTime() - deadline >= 0) {
+                throw new CliException(
+                        ExitCode.INCOMPLETE,
+                        member + " is still not replicating after " + waitTimeoutSeconds + " s: " + progress
+                                + " (hactl why " + group + ")");
+            }
+            sleep(POLL_MILLIS, "the rebuild continues (hactl group show " + group + ")");
+        }
+    }
+}
