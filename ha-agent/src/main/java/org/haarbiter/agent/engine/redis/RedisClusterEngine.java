@@ -66,8 +66,7 @@ public final class RedisClusterEngine implements Engine {
         this.connections = new RedisConnections(settings);
         this.commandConnection = new ReconnectingRedisConnection(connections);
         this.connectionReset = new ConnectionReset(settings.address());
-        this.exitHandler =
-                new ExitHandler(settings.address(), connectionReset);
+        this.exitHandler = new ExitHandler(settings.address(), connectionReset);
         this.probe = new RedisClusterProbe(settings, connections, exitHandler, openSlots);
     }
 

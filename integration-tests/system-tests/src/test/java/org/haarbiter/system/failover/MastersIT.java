@@ -1,6 +1,5 @@
 package org.haarbiter.system.failover;
 
-import org.haarbiter.testkit.cluster.DaemonSetup;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
@@ -21,6 +20,7 @@ import org.haarbiter.system.RootPrivileges;
 import org.haarbiter.system.SharedResources;
 import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.Polling;
+import org.haarbiter.testkit.cluster.DaemonSetup;
 import org.haarbiter.testkit.cluster.HactlRunner;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
@@ -73,15 +73,17 @@ class MastersIT {
             run("mount", "-t", "tmpfs", "-o", "size=60m", "tmpfs", smallDisk.toString());
             RESOURCES.add(() -> run("umount", "-l", smallDisk.toString()));
         }
-        cluster = RESOURCES.add(TestCluster.openWith(new TestClusterSpec(
-                TestClusterSpec.Engine.MARIADB,
-                MEMBERS,
-                workDir,
-                false,
-                MASTERS,
-                TestClusterSpec.LONG_LEASE_PROFILE,
-                "lossless",
-                ""), DaemonSetup.FREQUENT_SNAPSHOTS));
+        cluster = RESOURCES.add(TestCluster.openWith(
+                new TestClusterSpec(
+                        TestClusterSpec.Engine.MARIADB,
+                        MEMBERS,
+                        workDir,
+                        false,
+                        MASTERS,
+                        TestClusterSpec.LONG_LEASE_PROFILE,
+                        "lossless",
+                        ""),
+                DaemonSetup.FREQUENT_SNAPSHOTS));
     }
 
     @BeforeEach
