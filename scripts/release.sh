@@ -75,7 +75,8 @@ build_release() (
   }
   cp ./*/target/ha-arbiter-*.{deb,rpm,tar.gz,cdx.json} ha-client/target/ha-client-*.{jar,pom} "$work/$1"
   cd "$work/$1"
-  local -x LC_ALL=C
+  # shellcheck disable=SC2030,SC2031 # only this subshell sorts file names
+  export LC_ALL=C
   sha256sum ha-* >SHA256SUMS
 )
 
