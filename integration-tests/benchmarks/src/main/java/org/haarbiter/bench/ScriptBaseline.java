@@ -176,6 +176,7 @@ final class ScriptBaseline implements HaSystem, AutoCloseable {
         if (!closed && node.server.name().equals(primary)) {
             CompletableFuture.runAsync(() -> failOver(node)).exceptionally(problem -> {
                 failure = String.valueOf(problem.getMessage());
+                System.err.println("The script has failed: " + failure);
                 return null;
             });
         }
@@ -210,15 +211,17 @@ final class ScriptBaseline implements HaSystem, AutoCloseable {
             engine.promote(new PromoteRequest(epoch, targetPosition, requiredAcks()), () -> true, TIMEOUT);
             return null;
         });
-        for (Node replica : replicas) {
-            if (replica != chosen) {
-                follow(replica, chosen);
-            }
-        }
+        CompletableFuture<?>[] repointed = replicas.stream()
+                .filter(replica -> replica != chosen)
+                // The new source can reject a replica until it is promoted.
+                .map(replica -> follow(replica, chosen)
+                        .exceptionallyCompose(rejected -> promotion.thenCompose(done -> follow(replica, chosen))))
+                .toArray(CompletableFuture<?>[]::new);
         promotion.join();
         phases.put("sealed", (sealed - startNanos) / 1e6);
         phases.put("promoted", (System.nanoTime() - sealed) / 1e6);
         primary = chosen.server.name();
+        CompletableFuture.allOf(repointed).join();
     }
 
     private static CompletableFuture<@Nullable Object> follow(Node replica, Node source) {
