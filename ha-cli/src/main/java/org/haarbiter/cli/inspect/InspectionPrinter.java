@@ -88,7 +88,6 @@ public record InspectionPrinter(PrintWriter out, TablePrinter printer, Inspectio
         if (report.servers().size() > 1 && !lines.isEmpty()) {
             lines.add(
                     "The ranges are estimated from hactl's round trips to both servers, and are narrowest on the primary's host.");
-            lines.add("A commit also waits for the replica to flush its relay log, which they do not include.");
         }
         return lines;
     }
