@@ -9,7 +9,9 @@ usage() {
 usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasticsearch]
                                  [--fault kill|hang|partition|power-loss|switchover] [--client dns|vip|any|sentinel] [--members N] [--rate WRITES_PER_SECOND] [--wait REPLICAS]
                                  [--profile fast|normal|wan] [--warm] [--nodes N] [--embedded-dns] [--baseline script|containers] [--watchers N] [--json]
+                                 [--sysbench RATE [--seconds N]]
        scripts/bench.sh overhead [--engine mysql,mariadb,redis] [--seconds N] [--rounds N] [--work DIRECTORY] [--json]
+                                 [--large-transaction] [--set NAME=VALUE|tls]...
        scripts/bench.sh applications [--engine mysql|mariadb] [--fault switchover,kill,hang,power-loss,partition] [--tuned] [--limit SECONDS]
                                      [--route dns,vip,haproxy,ha-client,ha-client-commits] [--switchovers N] [--watchers N] [--json]
        scripts/bench.sh peers [--peer NAME,...] [--engine mysql|mariadb|redis] [--settings NAME,...] [--fault kill,hang,power-loss,partition,pause] [--json]
@@ -53,11 +55,15 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
                --baseline containers
                                 Repeat the runs with the same group of three in the containers of compose.yaml, with sidecar agents.
                --watchers N     Repeat the runs while N clients poll the group's status.
+               --sysbench RATE  Also run oltp_write_only at this rate, from 120 s (--seconds) before the fault.
   overhead   Prints the throughput and p99 latency of three servers with asynchronous replication, with plain semi-sync, and as an
              adopted group, each for 10 s (--seconds). The load is sysbench's oltp_write_only, or redis-benchmark's SET; Redis has no
              semi-sync. Exits with 1 if a client gets an error.
                --rounds N       Repeat all runs on new servers, and print the medians.
                --work DIRECTORY Keep the data on the disk of this directory.
+               --large-transaction
+                                Also print how long a transaction of 100 MB stalls another client's commits.
+               --set NAME=VALUE Instead, compare plain semi-sync with and without this setting; tls encrypts the replication.
   peers      Runs the arbiter and its peers on the same servers, through the same faults, each with its usual client (needs root; about
              30 minutes). The names are arbiter, sentinel, mha, group-replication and orchestrator, which is not installed for you:
              set HA_ORCHESTRATOR to its absolute path. The fault pause stops the primary's host for 1 s. Prints the outage, the
@@ -184,6 +190,7 @@ case $command in
     done
     need_build_tools
     "$home/scripts/install-servers.sh" "$engine" bind >&2
+    [[ " $* " != *" --sysbench"* ]] || "$home/scripts/install-servers.sh" sysbench >&2
     if [[ " $* " == *" --baseline"[\ =]"containers "* ]]; then
       trap stop_containers EXIT
       prepare_containers >&2

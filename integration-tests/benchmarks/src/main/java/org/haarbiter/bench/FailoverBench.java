@@ -11,11 +11,18 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.ToDoubleFunction;
+import org.haarbiter.common.api.GroupView;
+import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.settings.Timing;
 import org.haarbiter.demo.Demo;
 import org.haarbiter.testkit.VirtualNetwork;
@@ -34,6 +41,7 @@ import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.haarbiter.testkit.server.BaseSettings;
 import org.haarbiter.testkit.server.DatabaseServer;
 import org.haarbiter.testkit.workload.DataClient;
+import org.haarbiter.testkit.workload.LoadToolRunner;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -97,6 +105,15 @@ public final class FailoverBench implements Callable<Integer> {
 
     @Option(names = "--rate", defaultValue = "200", description = "writes per second (default: ${DEFAULT-VALUE})")
     private int rate = 200;
+
+    @Option(
+            names = "--sysbench",
+            paramLabel = "RATE",
+            description = "also run oltp_write_only at this rate until the fault")
+    private int sysbenchRate;
+
+    @Option(names = "--seconds", description = "how long sysbench runs before the fault (default: ${DEFAULT-VALUE})")
+    private int seconds = 120;
 
     @Option(
             names = "--wait",
@@ -284,6 +301,24 @@ public final class FailoverBench implements Callable<Integer> {
         WorkDirectories.delete(workDir);
     }
 
+    /** Returns after {@code --seconds}. sysbench continues until the fault disconnects it. */
+    private void startSysbench(TestCluster cluster, HostPort primary) throws IOException, InterruptedException {
+        LoadToolRunner tools = new LoadToolRunner(cluster.topology().clientHost());
+        tools.createTables(primary);
+        FutureTask<LoadToolRunner.Throughput> sysbench = new FutureTask<>(
+                () -> tools.sysbench(primary, seconds + Math.toIntExact(START_TIMEOUT.toSeconds()), sysbenchRate));
+        new Thread(sysbench, "sysbench").start();
+        try {
+            throw new IOException("sysbench has ended before the fault: " + sysbench.get(seconds, TimeUnit.SECONDS));
+        } catch (ExecutionException e) {
+            throw new IOException("sysbench has failed before the fault: " + e.getCause(), e);
+        } catch (TimeoutException e) {
+            GroupView group = Objects.requireNonNull(cluster.api().group(TestCluster.GROUP));
+            System.out.println(
+                    "the arbiter estimates a failover at " + Objects.requireNonNull(group.readiness()).failoverMillis() + " ms");
+        }
+    }
+
     private void runWithArbiter(TestCluster cluster, Series series, String suffix)
             throws IOException, InterruptedException {
         HaSystem arbiter = new ArbiterSystem(cluster);
@@ -302,6 +337,7 @@ public final class FailoverBench implements Callable<Integer> {
     private String conditions() {
         return "conditions: " + members() + " " + engine.label() + " members, fault " + fault.label() + ", profile "
                 + profileName() + ", client " + client().label() + ", up to " + rate + " writes a second, "
+                + (sysbenchRate > 0 ? "sysbench at " + sysbenchRate + " a second for " + seconds + " s, " : "")
                 + (warm ? "warm processes (warm-up failovers: " + warmUps() + ")" : "first failover of new processes");
     }
 
@@ -337,6 +373,13 @@ public final class FailoverBench implements Callable<Integer> {
         if (client == FailoverRun.Client.SENTINEL && engine != TestClusterSpec.Engine.REDIS) {
             return Optional.of(
                     "--client sentinel: only redis clients query Sentinels (--engine is " + engine.label() + ")");
+        }
+        if (sysbenchRate < 0 || seconds < 1) {
+            return Optional.of(
+                    "--sysbench and --seconds must be positive, got " + sysbenchRate + " and " + seconds + ".");
+        }
+        if (sysbenchRate > 0 && (!engine.isSql() || warm || baseline != null)) {
+            return Optional.of("--sysbench: supports mysql and mariadb, without --warm and --baseline");
         }
         if (nodes < 1 || nodes > 3) {
             return Optional.of("--nodes: " + nodes + " (must be 1 to 3)");
@@ -399,6 +442,10 @@ public final class FailoverBench implements Callable<Integer> {
         int warmUps = warmUps();
         int totalRuns = warm ? warmUps + runs : 1;
         for (int run = 1; run <= totalRuns; run++) {
+            DatabaseServer primary = system.awaitRecovered(START_TIMEOUT);
+            if (sysbenchRate > 0) {
+                startSysbench(cluster, primary.address());
+            }
             FailoverRun.Result result = FailoverRun.run(
                     cluster,
                     system,
@@ -407,7 +454,8 @@ public final class FailoverBench implements Callable<Integer> {
                             series.client,
                             Demo.writeClient(cluster, waitReplicas),
                             rate,
-                            ++runCount * FailoverRun.IDS_PER_RUN));
+                            ++runCount * FailoverRun.IDS_PER_RUN),
+                    primary);
             series.lostWrites += result.lost();
             series.twoWritersMillis += result.twoWritersMillis();
             if (run <= warmUps) {

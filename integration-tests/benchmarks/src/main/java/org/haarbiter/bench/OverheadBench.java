@@ -9,26 +9,32 @@ import java.sql.SQLException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
-import java.util.EnumMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
 import java.util.function.ToDoubleFunction;
+import java.util.stream.Stream;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.demo.Demo;
 import org.haarbiter.testkit.FlushDelay;
 import org.haarbiter.testkit.Host;
 import org.haarbiter.testkit.Polling;
+import org.haarbiter.testkit.cluster.CommandOutput;
 import org.haarbiter.testkit.cluster.Distribution;
-import org.haarbiter.testkit.cluster.EnumNames;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
 import org.haarbiter.testkit.cluster.TestClusterSpec.Engine;
 import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.haarbiter.testkit.server.DatabaseServer;
+import org.haarbiter.testkit.server.ReplicatedGroup;
 import org.haarbiter.testkit.server.SqlServer;
+import org.haarbiter.testkit.server.TestAccount;
 import org.haarbiter.testkit.workload.DataClient;
 import org.haarbiter.testkit.workload.LoadToolRunner;
 import org.jspecify.annotations.Nullable;
@@ -49,24 +55,30 @@ public final class OverheadBench implements Callable<Integer> {
     private static final Duration TIMEOUT = Duration.ofSeconds(90);
     private static final Duration CATCH_UP_TIMEOUT = Duration.ofMinutes(30);
 
-    private enum Setup {
-        ASYNCHRONOUS,
-        SEMI_SYNC,
-        ADOPTED;
+    /** The value of {@code --set} for encrypted replication. */
+    private static final String TLS = "tls";
 
-        String label() {
-            return EnumNames.nameOf(this);
-        }
+    /** A row of the result: one of the constants, or plain semi-sync with the configuration line in its label. */
+    private record Setup(String label) {
+        static final Setup ASYNCHRONOUS = new Setup("asynchronous");
+        static final Setup SEMI_SYNC = new Setup("semi-sync");
+        static final Setup ADOPTED = new Setup("adopted");
     }
 
-    /** {@code lagSeconds} is the time from the end of the load until all replicas have applied it. */
+    /**
+     * One measurement.
+     *
+     * @param lagSeconds the time from the end of the load until all replicas have applied it
+     * @param stallSeconds the slowest commit of another client during a large transaction; 0 if there was none
+     */
     private record Run(
             String engine,
             String setup,
             @JsonProperty("flush_ms") double flushMillis,
             @JsonProperty("per_second") double perSecond,
             @JsonProperty("p99_ms") double p99Millis,
-            @JsonProperty("lag_s") double lagSeconds) {}
+            @JsonProperty("lag_s") double lagSeconds,
+            @JsonProperty("stall_s") double stallSeconds) {}
 
     @Option(names = "--engine", split = ",", converter = Demo.EngineConverter.class)
     private List<Engine> engines = List.of(Engine.MYSQL, Engine.MARIADB, Engine.REDIS);
@@ -80,6 +92,12 @@ public final class OverheadBench implements Callable<Integer> {
     @Option(names = "--work")
     private @Nullable Path parent;
 
+    @Option(names = "--set")
+    private List<String> settings = List.of();
+
+    @Option(names = "--large-transaction")
+    private boolean largeTransaction;
+
     @Option(names = "--json")
     private boolean json;
 
@@ -91,7 +109,7 @@ public final class OverheadBench implements Callable<Integer> {
     }
 
     @Override
-    public Integer call() throws IOException {
+    public Integer call() throws IOException, InterruptedException {
         List<String> errors = validate();
         if (!errors.isEmpty()) {
             errors.forEach(System.err::println);
@@ -108,7 +126,8 @@ public final class OverheadBench implements Callable<Integer> {
                 FlushDelay.CONFIGURED.millis(),
                 rounds,
                 seconds);
-        System.out.println("engine   replication   per second   p99, ms  of control  replica lag, s");
+        System.out.println("engine   " + pad("replication") + "  per second   p99, ms  of control  replica lag, s"
+                + (largeTransaction ? "  stall, s" : ""));
         List<Run> runs = new ArrayList<>();
         try {
             for (Engine engine : engines) {
@@ -132,6 +151,12 @@ public final class OverheadBench implements Callable<Integer> {
         if (seconds < 1 || seconds > MAX_SECONDS) {
             errors.add("--seconds must be 1 to " + MAX_SECONDS + ", got " + seconds + ".");
         }
+        if (engines.contains(Engine.REDIS) && (largeTransaction || !settings.isEmpty())) {
+            errors.add("--set and --large-transaction need --engine mysql, mariadb or both.");
+        }
+        settings.stream()
+                .filter(line -> !line.equals(TLS) && !line.matches("\\w+=.*"))
+                .forEach(line -> errors.add("--set must be NAME=VALUE or tls, got '" + line + "'."));
         if (rounds < 1) {
             errors.add("--rounds must be at least 1, got " + rounds + ".");
         }
@@ -141,10 +166,20 @@ public final class OverheadBench implements Callable<Integer> {
         return errors;
     }
 
-    private List<Run> compare(Engine engine, Path workDir) throws IOException, SQLException, DataClient.Failure {
-        List<Setup> order =
-                new ArrayList<>(engine.isSql() ? List.of(Setup.values()) : List.of(Setup.ASYNCHRONOUS, Setup.ADOPTED));
-        Map<Setup, List<Run>> runs = new EnumMap<>(Setup.class);
+    private List<Setup> setups(Engine engine) {
+        if (!settings.isEmpty()) {
+            return Stream.concat(Stream.of(Setup.SEMI_SYNC), settings.stream().map(Setup::new))
+                    .toList();
+        }
+        return engine.isSql()
+                ? List.of(Setup.ASYNCHRONOUS, Setup.SEMI_SYNC, Setup.ADOPTED)
+                : List.of(Setup.ASYNCHRONOUS, Setup.ADOPTED);
+    }
+
+    private List<Run> compare(Engine engine, Path workDir)
+            throws IOException, SQLException, DataClient.Failure, InterruptedException {
+        List<Setup> order = new ArrayList<>(setups(engine));
+        Map<Setup, List<Run>> runs = new LinkedHashMap<>();
         for (int round = 0; round < rounds; round++) {
             for (Setup setup : order) {
                 runs.computeIfAbsent(setup, unused -> new ArrayList<>()).add(measure(engine, setup, workDir));
@@ -157,34 +192,47 @@ public final class OverheadBench implements Callable<Integer> {
                 Run::perSecond);
         runs.forEach((setup, values) -> System.out.printf(
                 Locale.ROOT,
-                "%-8s %-12s %11.0f %9.1f %9.0f %% %15.1f%n",
+                "%-8s %s %11.0f %9.1f %9.0f %% %15.1f%s%n",
                 engine.label(),
-                setup.label(),
+                pad(setup.label()),
                 median(values, Run::perSecond),
                 median(values, Run::p99Millis),
                 100 * median(values, Run::perSecond) / control,
-                median(values, Run::lagSeconds)));
+                median(values, Run::lagSeconds),
+                largeTransaction ? String.format(Locale.ROOT, " %9.2f", median(values, Run::stallSeconds)) : ""));
         return runs.values().stream().flatMap(List::stream).toList();
+    }
+
+    private String pad(String label) {
+        int width = settings.stream()
+                .mapToInt(String::length)
+                .reduce(Setup.ASYNCHRONOUS.label().length(), Math::max);
+        return label + " ".repeat(width - label.length());
     }
 
     private static double median(List<Run> runs, ToDoubleFunction<Run> figure) {
         return Distribution.of(runs.stream().mapToDouble(figure).toArray()).median();
     }
 
-    private Run measure(Engine engine, Setup setup, Path workDir) throws IOException, SQLException, DataClient.Failure {
+    private Run measure(Engine engine, Setup setup, Path workDir)
+            throws IOException, SQLException, DataClient.Failure, InterruptedException {
         TestClusterSpec spec = TestClusterSpec.withProductDefaults(
                         engine, Collections.nCopies(MEMBERS, "north"), workDir, "")
                 .withLayout(TestClusterSpec.Layout.ONE_MACHINE);
-        try (TestCluster cluster = setup == Setup.ADOPTED
+        try (TestCluster cluster = setup.equals(Setup.ADOPTED)
                 ? TestCluster.open(spec)
-                : TestCluster.openControl(spec, setup == Setup.SEMI_SYNC)) {
-            if (setup == Setup.ADOPTED) {
+                : TestCluster.openControl(spec, !setup.equals(Setup.ASYNCHRONOUS), configuration(spec, setup))) {
+            if (setup.label().equals(TLS)) {
+                encryptReplication(cluster);
+            }
+            if (setup.equals(Setup.ADOPTED)) {
                 cluster.api().awaitRecovered(TestCluster.GROUP, MEMBERS, TIMEOUT);
                 cluster.api().awaitStable();
             }
             LoadToolRunner.Throughput throughput = load(cluster);
             double lagSeconds = awaitReplicas(cluster);
-            if (engine.isSql() && setup != Setup.ASYNCHRONOUS) {
+            double stallSeconds = largeTransaction ? measureStall(cluster) : 0;
+            if (engine.isSql() && !setup.equals(Setup.ASYNCHRONOUS)) {
                 requireSemiSync(cluster.servers().sqlGroup().primary(), engine);
             }
             return new Run(
@@ -193,7 +241,67 @@ public final class OverheadBench implements Callable<Integer> {
                     FlushDelay.CONFIGURED.millis().doubleValue(),
                     throughput.perSecond(),
                     throughput.p99Millis(),
-                    lagSeconds);
+                    lagSeconds,
+                    stallSeconds);
+        }
+    }
+
+    private static List<String> configuration(TestClusterSpec spec, Setup setup)
+            throws IOException, InterruptedException {
+        if (!setup.label().equals(TLS)) {
+            return setup.label().contains("=") ? List.of(setup.label()) : List.of();
+        }
+        if (spec.engine() == Engine.MYSQL) {
+            // The server has generated a certificate.
+            return List.of();
+        }
+        Path directory = Files.createDirectories(spec.workDir());
+        String command = "openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=bench -keyout key.pem -out cert.pem";
+        CommandOutput openssl =
+                CommandOutput.run(new ProcessBuilder(command.split(" ", -1)).directory(directory.toFile()));
+        if (openssl.exitCode() != 0) {
+            throw new IOException(command + " failed: " + openssl.combined());
+        }
+        return List.of("ssl", "ssl_cert=" + directory.resolve("cert.pem"), "ssl_key=" + directory.resolve("key.pem"));
+    }
+
+    /** The account then rejects a replica that falls back to plaintext. */
+    private static void encryptReplication(TestCluster cluster) throws SQLException {
+        ReplicatedGroup<SqlServer> group = cluster.servers().sqlGroup();
+        group.primary().executeAsRoot("ALTER USER " + TestAccount.REPLICATION.user() + " REQUIRE SSL");
+        String change = cluster.spec().engine() == Engine.MYSQL
+                ? "CHANGE REPLICATION SOURCE TO SOURCE_SSL=1"
+                : "CHANGE MASTER TO MASTER_SSL=1";
+        for (SqlServer replica : group.servers().subList(1, MEMBERS)) {
+            replica.executeAsRoot("STOP REPLICA", change, "START REPLICA");
+        }
+    }
+
+    /** The slowest commit of one client, in seconds, from the start of a large transaction until it is applied. */
+    private double measureStall(TestCluster cluster) throws IOException, DataClient.Failure, InterruptedException {
+        HostPort primary = cluster.servers().group().primary().address();
+        FutureTask<Double> transaction = new FutureTask<>(() -> {
+            new LoadToolRunner(Host.local()).largeTransaction(primary);
+            return awaitReplicas(cluster);
+        });
+        int timeoutMillis = Math.toIntExact(TIMEOUT.toMillis());
+        DataClient.Session session = cluster.servers().dataClient().connect(primary, timeoutMillis, timeoutMillis);
+        try {
+            new Thread(transaction, "large-transaction").start();
+            long slowestNanos = 0;
+            // The markers have the positive IDs.
+            for (long id = -1; !transaction.isDone(); id--) {
+                long startNanos = System.nanoTime();
+                session.write(id);
+                slowestNanos = Math.max(slowestNanos, System.nanoTime() - startNanos);
+                TimeUnit.MILLISECONDS.sleep(10);
+            }
+            transaction.get();
+            return slowestNanos / 1e9;
+        } catch (ExecutionException e) {
+            throw new IOException("The large transaction has failed: " + e.getCause(), e);
+        } finally {
+            session.abort();
         }
     }
 

@@ -22,7 +22,9 @@ class BenchmarksIT {
         return List.of(
                 "failover --engine mariadb --baseline script --runs 1 --rate 100",
                 "failover --engine mysql --baseline script --members 3 --runs 1 --rate 100",
+                "failover --engine mariadb --members 3 --runs 1 --sysbench 50 --seconds 1",
                 "overhead --seconds 1 --json",
+                "overhead --engine mariadb --seconds 1 --set tls --large-transaction",
                 "peers --peer arbiter --engine mariadb --fault pause",
                 "publish --trial --only redis-sentinel-tuned",
                 "applications --engine mariadb --fault kill --tuned --watchers 1 --json",

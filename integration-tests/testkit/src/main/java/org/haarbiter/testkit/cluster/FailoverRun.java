@@ -95,7 +95,12 @@ public final class FailoverRun {
      * at the end.
      */
     public static Result run(TestCluster cluster, HaSystem system, Spec spec) throws IOException {
-        DatabaseServer oldPrimary = system.awaitRecovered(TIMEOUT);
+        return run(cluster, system, spec, system.awaitRecovered(TIMEOUT));
+    }
+
+    /** The same for this primary, without waiting until the group is healthy. */
+    public static Result run(TestCluster cluster, HaSystem system, Spec spec, DatabaseServer oldPrimary)
+            throws IOException {
         WriteWorkload.Config config = WriteWorkload.Config.of(8, spec.writesPerSecond())
                 .withWarmServers(cluster.servers().addresses())
                 .withFirstId(spec.firstId())

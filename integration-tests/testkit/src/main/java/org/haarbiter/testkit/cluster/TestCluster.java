@@ -114,8 +114,14 @@ public final class TestCluster implements AutoCloseable {
      * @param semiSync whether a SQL commit waits for one replica, up to the server's default timeout of 10 s
      */
     public static TestCluster openControl(TestClusterSpec spec, boolean semiSync) throws IOException {
+        return openControl(spec, semiSync, List.of());
+    }
+
+    /** The same with additional lines in each server's configuration file. */
+    public static TestCluster openControl(TestClusterSpec spec, boolean semiSync, List<String> settings)
+            throws IOException {
         return create(spec.withServerSettings(BaseSettings.STOCK), DaemonSetup.NONE, cluster -> {
-            cluster.servers.startControl(semiSync);
+            cluster.servers.startControl(semiSync, settings);
             cluster.disks.sync();
             cluster.dns
                     .server()

@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.function.Function;
 import java.util.function.IntFunction;
+import java.util.stream.Stream;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.ServerBinaries;
@@ -80,8 +81,11 @@ public final class TestServers {
     }
 
     /** Starts the main group as {@link TestCluster#openControl} describes. */
-    void startControl(boolean semiSync) throws IOException {
-        start(MysqlServer::new, number -> controlSettings(number == 1, semiSync));
+    void startControl(boolean semiSync, List<String> settings) throws IOException {
+        start(
+                MysqlServer::new,
+                number -> Stream.concat(controlSettings(number == 1, semiSync).stream(), settings.stream())
+                        .toList());
         startReplication(TestCluster.START_TIMEOUT);
     }
 

@@ -88,10 +88,20 @@ public record LoadToolRunner(Host host) {
 
     /** Updates {@link #ROWS} rows in one statement. */
     public void batchJob(HostPort server) throws IOException {
-        String url = Jdbc.url(server, TestAccount.APPLICATION, 1_000, Math.toIntExact(RESPONSE_TIMEOUT.toMillis()));
+        execute(server, RESPONSE_TIMEOUT, "UPDATE sbtest" + TABLES + " SET pad = REVERSE(pad)");
+    }
+
+    /** Inserts 100 MB into a new table, in one statement. Once for each server. */
+    public void largeTransaction(HostPort server) throws IOException {
+        execute(server, RESPONSE_TIMEOUT, "CREATE TABLE large (id INT PRIMARY KEY, payload VARBINARY(2500))");
+        execute(server, LONG_TIMEOUT, "INSERT INTO large SELECT id, REPEAT('x', 2500) FROM sbtest" + TABLES);
+    }
+
+    private void execute(HostPort server, Duration timeout, String sql) throws IOException {
+        String url = Jdbc.url(server, TestAccount.APPLICATION, 1_000, Math.toIntExact(timeout.toMillis()));
         try (Connection connection = host.call(() -> Jdbc.connect(url));
                 Statement statement = connection.createStatement()) {
-            statement.executeUpdate("UPDATE sbtest" + TABLES + " SET pad = REVERSE(pad)");
+            statement.executeUpdate(sql);
         } catch (Exception e) {
             throw new IOException(
                     String.valueOf(e.getMessage()).lines().findFirst().orElse(""), e);
