@@ -52,6 +52,7 @@ public enum ProblemCode {
     ADOPTION_NOT_RECORDED,
     PORT_UNAVAILABLE,
     SERVER_NOT_READY,
+    ADOPTION_SLOWS_COMMITS,
 
     // Configuration drift between a replica and its primary
     CONFIGURATION_DRIFT,

@@ -21,6 +21,11 @@ public record ServerChange(String setting, String current, String desired, Metho
      */
     public static final int VERIFICATION_STAGE = 100;
 
+    /** A copy with another reason. */
+    public ServerChange withReason(String text) {
+        return new ServerChange(setting, current, desired, method, stage, text);
+    }
+
     /** How a change takes effect. */
     public enum Method {
         /** By a statement or command, while the server runs. */

@@ -24,6 +24,7 @@ import org.haarbiter.agent.engine.mysql.client.SourceTlsVerifier;
 import org.haarbiter.agent.engine.mysql.client.SqlAccounts;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
 import org.haarbiter.agent.engine.mysql.client.TcpSessions;
+import org.haarbiter.agent.engine.mysql.prepare.CommitCostMeter;
 import org.haarbiter.agent.engine.mysql.prepare.SqlAdoptionPlan;
 import org.haarbiter.agent.engine.mysql.prepare.SqlServerState;
 import org.haarbiter.agent.engine.mysql.replication.MariadbChannels;
@@ -68,7 +69,8 @@ public record SqlInspector(Credentials account, @Nullable Path ca, boolean maria
         String version = session.serverVersion();
         SqlDialect dialect = SqlDialect.ofVersion(version);
         long roundTripMicros = RoundTripTimer.minMicros(() -> session.run("SELECT 1", deadline()));
-        SqlAdoptionPlan plan = new SqlAdoptionPlan(SqlServerState.read(session, deadline()));
+        SqlServerState state = SqlServerState.read(session, deadline());
+        SqlAdoptionPlan plan = new SqlAdoptionPlan(state);
         List<QueryResult> results = session.run(
                 "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('socket','datadir','super_read_only');"
                         + "SHOW GLOBAL STATUS LIKE 'Rpl_semi_sync_%_tx_avg_wait_time'",
@@ -98,6 +100,12 @@ public record SqlInspector(Credentials account, @Nullable Path ca, boolean maria
         checks.durabilityProblems()
                 .forEach(problem ->
                         (problem.code() == ProblemCode.SETTING_NOT_PERSISTED ? problems : resolved).add(problem));
+        Problem cost = new CommitCostMeter(null)
+                .measure(state, plan.changes(), session, deadline())
+                .problem();
+        if (cost != null) {
+            problems.add(cost);
+        }
         String rejection = plan.rejection();
         if (rejection != null) {
             problems.add(

@@ -181,6 +181,22 @@ class InspectIT {
                         "REPLICATION_RECEIVER_STOPPED");
     }
 
+    @Test
+    void warnsOnlyWhileAPrimaryWithoutFlushesIsBusyWriting() throws Exception {
+        SqlServer server =
+                start(MariadbServer::new, "127.0.0.2:23951", "sync_binlog=0", "innodb_flush_log_at_trx_commit=2");
+        server.enableWritesManually();
+        server.executeAsRoot(documented("MariaDB").toArray(String[]::new));
+        String url = "mariadb://reader@" + server.address();
+        String loop = "FOR i IN 1..20000 DO %s; END FOR";
+
+        server.executeAsRoot(loop.formatted("SELECT COUNT(*) INTO @count FROM app.writes"));
+        assertThat(inspect(PASSWORD, url).out()).contains("sync_binlog: 0 -> 1").doesNotContain("SLOWS_COMMITS");
+
+        server.executeAsRoot(loop.formatted("INSERT INTO app.writes VALUES (i)"));
+        assertThat(inspect(PASSWORD, url).out()).contains("ADOPTION_SLOWS_COMMITS", "3.0 ms");
+    }
+
     private Path queryLog(DatabaseServer server) {
         return directory.resolve(server.name() + ".log");
     }

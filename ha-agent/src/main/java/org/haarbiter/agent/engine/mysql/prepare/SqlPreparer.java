@@ -41,6 +41,7 @@ public final class SqlPreparer implements ServerPreparer {
     private final UnloggedGtids unloggedGtids;
     private final ServerCertificateFiles certificateFiles;
     private final SourceVerification verification;
+    private final CommitCostMeter commitCost;
     private List<HostPort> otherServers = List.of();
 
     private interface Task {
@@ -58,6 +59,7 @@ public final class SqlPreparer implements ServerPreparer {
         this.local = local;
         this.originals = originals;
         this.commands = local.settings().rebuild().commands();
+        this.commitCost = new CommitCostMeter(local.settings().dataDirectory());
         this.onChange = onChange;
         this.onShutdown = onShutdown;
         this.unloggedGtids = new UnloggedGtids(local.settings().rebuild().stateDirectory());
@@ -101,8 +103,7 @@ public final class SqlPreparer implements ServerPreparer {
         withServer("reading the server's settings", timeout, (server, session, deadline) -> {
             changes.addAll(
                     purpose == Purpose.ADOPTION
-                            ? adoptionPlan(server)
-                                    .changes(commands.configureCommand() != null && !isInstalled(managedLines(server)))
+                            ? adoptionChanges(server, session, deadline)
                             : releaseChanges(server, ChannelOptions.read(server, session, deadline), stored));
             SqlSecurityPlan security = securityPlan(server);
             security.steps(purpose).forEach(step -> changes.add(step.change()));
@@ -212,6 +213,13 @@ public final class SqlPreparer implements ServerPreparer {
                             + "-fenced.cnf and restart the server (docs/how-to/prepare-mysql.md).");
         }
         return plan;
+    }
+
+    private List<ServerChange> adoptionChanges(SqlServerState server, MysqlConnection session, Deadline deadline)
+            throws EngineException, MysqlException {
+        List<ServerChange> changes =
+                adoptionPlan(server).changes(commands.configureCommand() != null && !isInstalled(managedLines(server)));
+        return commitCost.measure(server, changes, session, deadline).annotatedChanges();
     }
 
     private List<ServerChange> releaseChanges(SqlServerState server, Map<String, String> channel, SqlOriginals stored)
