@@ -77,7 +77,7 @@ case ${1:-} in
     # The lock of a killed server may name a pid that another process has now.
     rm -f "$data/mysql.sock.lock"
     [ "$option" = --initialize-only ] || await_agent
-    start mysqld --defaults-file="$conf/servers/mysql-fenced.cnf" "${sql_options[@]}" --server-id="$(server_id)" --secure-file-priv=NULL --mysqlx=OFF
+    start mysqld --defaults-file="$conf/mysql-fenced.cnf" "${sql_options[@]}" --server-id="$(server_id)" --secure-file-priv=NULL --mysqlx=OFF
     ;;
   mariadb)
     if is_new; then
@@ -89,7 +89,7 @@ case ${1:-} in
       } | mariadbd --no-defaults --bootstrap --datadir="$data"
       rm "$data/.initializing"
     fi
-    start mariadbd --defaults-file="$conf/servers/mariadb-fenced.cnf" "${sql_options[@]}" --server-id="$(server_id)" --secure-file-priv=/usr/share
+    start mariadbd --defaults-file="$conf/mariadb-fenced.cnf" "${sql_options[@]}" --server-id="$(server_id)" --secure-file-priv=/usr/share
     ;;
   redis)
     umask 077
