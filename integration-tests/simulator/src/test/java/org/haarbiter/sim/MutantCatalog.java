@@ -763,16 +763,6 @@ final class MutantCatalog {
     /** Mutants that only one seed in thousands catches, or none. A scenario file catches each instead. */
     static final List<Mutant> RARE = List.of(
             scenarioMutant(
-                    "the writes that a MariaDB primary made without acks are forgotten once it requires acks",
-                    master("observed/HighWaterMarks"),
-                    "previous != null && applied",
-                    "previous != null && !applied"),
-            scenarioMutant(
-                    "a MariaDB primary must return with commits that began to wait before the log required acks",
-                    master("rules/selection/LosslessProof"),
-                    "durablePrimary ? mark.completed() :",
-                    ""),
-            scenarioMutant(
                     "the offsets of Redis replicas are compared although no history links them",
                     master("rules/selection/PositionComparison"),
                     "return linked.containsAll(positions);",

@@ -22,19 +22,11 @@ public final class HighWaterMarks {
      * @param instance the server process that reported it
      * @param received includes every write that the member was known to have acknowledged. A crash can lose the
      *     unapplied part
-     * @param applied the part that survives a crash of a durable server, unless its commits still wait for acks
-     * @param completed the part that is known to have no waiting commit. While a MariaDB server requires acks, this
-     *     stays at the position of its last report without them
+     * @param applied the part that survives a crash of a durable server
      * @param writableEpoch the epoch at which the member was the writable primary; 0 if it was not
      * @param arrivedNanos when the report arrived, on the master's monotonic clock
      */
-    public record Mark(
-            String instance,
-            Position received,
-            Position applied,
-            Position completed,
-            long writableEpoch,
-            long arrivedNanos) {}
+    public record Mark(String instance, Position received, Position applied, long writableEpoch, long arrivedNanos) {}
 
     private static final class TrackedMember {
         private Mark mark;
@@ -92,7 +84,7 @@ public final class HighWaterMarks {
                     && !(exited && !received.received().isEmpty())) {
                 return confirmed ? received : received.withData(received.data().unverified());
             }
-            tracked = new TrackedMember(markOf(received, null));
+            tracked = new TrackedMember(markOf(received));
             members.put(member, tracked);
         }
         if (report.state() == ServerState.RUNNING) {
@@ -101,7 +93,7 @@ public final class HighWaterMarks {
                 && report.instance().equals(tracked.mark.instance())
                 && tracked.belowSinceNanos == null
                 && received.received().covers(tracked.mark.received())) {
-            tracked.mark = markOf(received, tracked.mark);
+            tracked.mark = markOf(received);
             tracked.verified |= confirmed;
             tracked.exited = true;
         }
@@ -148,25 +140,17 @@ public final class HighWaterMarks {
         // A restarted Redis server's position replaces the mark only once the server is part of the group's history
         // again.
         if (!report.protocol().resyncsAutomatically() || received.data().isComplete()) {
-            tracked.mark = markOf(received, tracked.mark);
+            tracked.mark = markOf(received);
             tracked.exited = false;
         }
     }
 
-    private static Mark markOf(ReceivedReport received, @Nullable Mark previous) {
+    private static Mark markOf(ReceivedReport received) {
         MemberReport report = received.report();
-        Position applied = received.hasPriorPosition() ? received.comparablePosition() : received.applied();
-        Position completed = applied;
-        if (report.protocol().positionHasWaitingCommits() && report.requiredAcks() > 0) {
-            completed = previous != null && applied.covers(previous.completed())
-                    ? previous.completed()
-                    : report.protocol().parse("");
-        }
         return new Mark(
                 report.instance(),
                 received.comparablePosition(),
-                applied,
-                completed,
+                received.hasPriorPosition() ? received.comparablePosition() : received.applied(),
                 report.writableEpoch(),
                 received.arrivedNanos());
     }

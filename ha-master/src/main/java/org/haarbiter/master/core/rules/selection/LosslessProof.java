@@ -131,12 +131,7 @@ public final class LosslessProof {
             boolean relevant = name.equals(group.primary())
                     ? !group.commitsWait()
                     : group.member(name).status() == MembershipStatus.IN_SYNC;
-            if (mark == null || !relevant) {
-                continue;
-            }
-            // A primary's commits begin to wait before the log records that.
-            boolean durablePrimary = name.equals(group.primary()) && !mayHaveLostCommits(group, lastReport);
-            if (!position.covers(group.acknowledgedPart(durablePrimary ? mark.completed() : mark.applied()))) {
+            if (mark != null && relevant && !position.covers(group.acknowledgedPart(mark.applied()))) {
                 return false;
             }
         }
