@@ -778,16 +778,6 @@ final class MutantCatalog {
                     " || isObsolete(tracked.mark, group, received)",
                     ""),
             scenarioMutant(
-                    "a primary with unsafe settings is trusted to have kept its cancelled commits",
-                    master("rules/selection/LosslessProof"),
-                    "&& !mayHaveLostCommits(group, member)",
-                    ""),
-            scenarioMutant(
-                    "a failover waits for ever for a commit that waited behind a cancelled one",
-                    master("rules/selection/LosslessProof"),
-                    "required = survivingMinPosition(group, all);",
-                    "required = group.parsedMinPosition();"),
-            scenarioMutant(
                     "every Redis history that the primary does not know counts as an earlier one",
                     master("rules/selection/PositionComparison"),
                     "&& group.predatesSelection(position)",

@@ -233,33 +233,13 @@ public final class LosslessProof {
                 all.add(lastReport);
             }
         }
-        Position required = survivingMinPosition(group, all);
         List<ReceivedReport> covering = PositionComparison.covering(snapshot, all, all);
         return (covering.isEmpty() ? withAllAcknowledgedWrites(snapshot, all) : covering)
                 .stream()
                         .filter(lastReport -> coversLostWrites(group, lastReport.received(), all)
                                 && coversAbsentReplicas(snapshot, lastReport.received())
-                                && lastReport.received().covers(required))
+                                && lastReport.received().covers(group.parsedMinPosition()))
                         .toList();
-    }
-
-    /**
-     * The minimum position, without the commits that the primary's crash recovery has removed. MariaDB does not say
-     * which commits a cancellation has completed, so the primary's whole log enters the minimum position, including
-     * commits that still wait. With durable settings, recovery removes only those, and no client saw them succeed.
-     */
-    private static Position survivingMinPosition(Group group, List<ReceivedReport> all) {
-        Position minPosition = group.parsedMinPosition();
-        for (ReceivedReport member : all) {
-            if (member.report().member().equals(group.primary())
-                    && member.wasRestarted(group)
-                    && !mayHaveLostCommits(group, member)
-                    && member.cancelledUpTo().covers(minPosition)
-                    && all.stream().noneMatch(other -> other.received().covers(minPosition))) {
-                return group.committedPart(member.received());
-            }
-        }
-        return minPosition;
     }
 
     /** True if the position has the writes that the replicas which are not back were last seen to apply. */
