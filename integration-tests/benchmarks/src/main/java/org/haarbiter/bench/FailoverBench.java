@@ -314,8 +314,8 @@ public final class FailoverBench implements Callable<Integer> {
             throw new IOException("sysbench has failed before the fault: " + e.getCause(), e);
         } catch (TimeoutException e) {
             GroupView group = Objects.requireNonNull(cluster.api().group(TestCluster.GROUP));
-            System.out.println(
-                    "the arbiter estimates a failover at " + Objects.requireNonNull(group.readiness()).failoverMillis() + " ms");
+            System.out.println("the arbiter estimates a failover at "
+                    + Objects.requireNonNull(group.readiness()).failoverMillis() + " ms");
         }
     }
 
