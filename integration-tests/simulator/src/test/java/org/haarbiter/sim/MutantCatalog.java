@@ -763,6 +763,11 @@ final class MutantCatalog {
     /** Mutants that only one seed in thousands catches, or none. A scenario file catches each instead. */
     static final List<Mutant> RARE = List.of(
             scenarioMutant(
+                    "a Redis position of an unrelated history is verified by a small high-water mark",
+                    master("observed/HighWaterMarks"),
+                    " && related",
+                    ""),
+            scenarioMutant(
                     "the offsets of Redis replicas are compared although no history links them",
                     master("rules/selection/PositionComparison"),
                     "return linked.containsAll(positions);",

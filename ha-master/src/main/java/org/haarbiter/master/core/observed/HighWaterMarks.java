@@ -135,7 +135,11 @@ public final class HighWaterMarks {
         boolean recent = tracked.exited
                 || report.instance().equals(tracked.mark.instance())
                 || lastWriteNanos <= tracked.mark.arrivedNanos() + heartbeatTimeoutNanos;
-        tracked.verified = !report.data().unconfirmedStart() || (tracked.verified && recent);
+        // Any Redis position reaches a mark that is within the slack, even a position of an unrelated history.
+        Position marked = tracked.mark.received();
+        boolean related = !received.hasPriorPosition()
+                || marked.countAheadOf(received.comparablePosition()) < marked.transactions();
+        tracked.verified = !report.data().unconfirmedStart() || (tracked.verified && recent && related);
         tracked.belowSinceNanos = null;
         // A restarted Redis server's position replaces the mark only once the server is part of the group's history
         // again.
