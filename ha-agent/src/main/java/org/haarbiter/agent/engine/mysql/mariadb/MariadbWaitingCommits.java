@@ -73,8 +73,8 @@ import org.slf4j.LoggerFactory;
  * the commits that get past it. (2) {@link MariadbStatusReader} then reports that no acks are required.
  *
  * <p>These do not end a wait: the loss of all replicas, a reset of the client's connection, {@code max_statement_time},
- * {@code KILL SOFT}, and a fence that does not kill the server. {@code KILL SOFT} closes the
- * connection, and leaves its commit waiting. Waiting commits block {@code read_only}, so a fence uses {@link MariadbOfflineMode}.
+ * {@code KILL SOFT}, and a fence that does not kill the server. {@code KILL SOFT} only closes the connection.
+ * Waiting commits block {@code read_only}, so a fence uses {@link MariadbOfflineMode}.
  * After {@code KILL SOFT} the session ignores kills and shutdowns, so the agent sends an ack as {@link AgentReplica}.
  *
  * <p>The methods that throw {@link EngineException} are for the command thread, and {@link #afterProbe} is for the
