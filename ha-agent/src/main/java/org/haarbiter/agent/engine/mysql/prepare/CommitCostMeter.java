@@ -2,6 +2,7 @@ package org.haarbiter.agent.engine.mysql.prepare;
 
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
@@ -50,7 +51,8 @@ public final class CommitCostMeter {
 
     /**
      * The cost of these changes at the highest rate so far: the mean since the server's start, or that between two
-     * calls. Measures only a primary whose changes add a flush. The first such call takes half a second.
+     * calls. Measures only a primary whose changes add a flush. The first such call pauses for half a second,
+     * which does not count against the deadline.
      */
     public CommitCost measure(
             SqlServerState server, List<ServerChange> changes, MysqlConnection session, Deadline deadline)
@@ -61,6 +63,7 @@ public final class CommitCostMeter {
         if (previous == null) {
             sample(server, session, deadline);
             LockSupport.parkNanos(MIN_INTERVAL_NANOS);
+            return measure(server, changes, session, deadline.plus(Duration.ofNanos(MIN_INTERVAL_NANOS)));
         }
         sample(server, session, deadline);
         if (flushMillis == null && peakRate > IDLE_COMMITS_PER_SECOND) {
