@@ -22,7 +22,7 @@ import picocli.CommandLine.Parameters;
         name = "plan",
         description = {
             "Shows what a switch would do, without changing anything. Lists the eligible and ineligible"
-                    + " candidates, data loss, DNS changes, and the duration of earlier switches. Exits with 1 if"
+                    + " candidates, data loss, DNS changes, and the expected duration. Exits with 1 if"
                     + " the switch would be rejected.",
             "Save the output of -o yaml or json to execute the plan later, with the option --plan of"
                     + " hactl switchover or hactl failover.",
