@@ -832,6 +832,7 @@ public final class AgentCore {
                         reconciler.waitingMillis(server, probes.fullResponseNanos()),
                         server.ackStatus().waitingCommits(),
                         server.ackStatus().cancelledUpTo(),
+                        server.ackStatus().unackedUpTo(),
                         server.ackStatus().replicas()),
                 new MemberReport.DataStatus(
                         completeness.isComplete() && valid && readable,

@@ -181,6 +181,7 @@ final class AgentWarmup {
                                 0,
                                 "",
                                 "",
+                                "",
                                 ReplicaConnections.of(2, List.of(replica, replica))),
                         true,
                         List.of(Problem.warning(ProblemCode.REPLICATION_ERROR, "A warm-up.", "")))

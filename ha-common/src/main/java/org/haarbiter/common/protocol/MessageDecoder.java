@@ -206,6 +206,7 @@ public final class MessageDecoder {
                         nonNegativeOrUnknown("report.waiting_millis", message.getWaitingMillis()),
                         gtidSet("report.waiting_commits", kind, message.getWaitingCommits()),
                         gtidSet("report.cancelled_up_to", kind, message.getCancelledUpTo()),
+                        gtidSet("report.unacked_up_to", kind, message.getUnackedUpTo()),
                         message.hasReplicas() ? replicas(message.getReplicas()) : ReplicaConnections.UNKNOWN),
                 new MemberReport.DataStatus(
                         message.getHistoryComplete(),

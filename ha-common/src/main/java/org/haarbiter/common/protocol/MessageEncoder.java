@@ -265,6 +265,7 @@ public final class MessageEncoder {
                 .setWaitingMillis(report.waitingMillis())
                 .setWaitingCommits(report.ackStatus().waitingCommits())
                 .setCancelledUpTo(report.ackStatus().cancelledUpTo())
+                .setUnackedUpTo(report.ackStatus().unackedUpTo())
                 .setHistoryComplete(report.data().historyComplete())
                 .setPriority(report.priority())
                 .setPeerLeaseStatus(encode(report.peerLeaseStatus()))

@@ -75,6 +75,7 @@ class MessageCodecTest {
                         -1,
                         "",
                         "",
+                        "",
                         ReplicaConnections.of(
                                 1,
                                 List.of(

@@ -232,6 +232,7 @@ public final class Warmup {
                             0,
                             "",
                             "",
+                            "",
                             ReplicaConnections.of(2, List.of(connection(2), connection(3)))),
                     MemberReport.DataStatus.COMPLETE,
                     100,

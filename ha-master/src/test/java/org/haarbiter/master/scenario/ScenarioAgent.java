@@ -112,6 +112,7 @@ final class ScenarioAgent {
     private StateCause cause = StateCause.OTHER;
     private String waitingCommits = "";
     private String cancelledUpTo = "";
+    private String unackedUpTo = "";
     private boolean historyComplete = true;
     private int priority = 100;
     private boolean acceptsPeerRequests;
@@ -327,6 +328,7 @@ final class ScenarioAgent {
             case "commit-wait" -> waitingMillis = line.millis(value, "a commit wait");
             case "waiting" -> waitingCommits = value.equals("none") ? "" : value;
             case "cancelled" -> cancelledUpTo = value.equals("none") ? "" : value;
+            case "unacked" -> unackedUpTo = value.equals("none") ? "" : value;
             case "history-complete" -> historyComplete = line.yesOrNo(value, setting);
             case "watchdog" ->
                 watchdog = line.yesOrNo(value, setting)
@@ -567,6 +569,7 @@ final class ScenarioAgent {
                                 waitingMillis,
                                 GtidShorthand.expand(waitingCommits),
                                 GtidShorthand.expand(cancelledUpTo),
+                                GtidShorthand.expand(unackedUpTo),
                                 connections == null
                                         ? ReplicaConnections.UNKNOWN
                                         : ReplicaConnections.of(syncReplicas, connections)),

@@ -136,6 +136,20 @@ final class SimServer extends SimProcess {
     /** For MariaDB: the agent's durable record of the commits that succeeded without an ack. */
     private String cancelledUpTo = "";
 
+    /**
+     * The agent's durable record behind {@link AckStatus#unackedUpTo}.
+     *
+     * @param length the length of the log without the waiting commits
+     * @param last the transaction before those; 0 if there is none
+     * @param position the whole log
+     */
+    private record UnackedBoundary(int length, long last, String position) {}
+
+    private @Nullable UnackedBoundary unackedBoundary;
+
+    /** True if a commit may have completed without an ack since the agent has recorded the boundary. */
+    private boolean boundaryOutdated;
+
     private boolean clientsConnected;
 
     private int starts;
@@ -1086,7 +1100,33 @@ final class SimServer extends SimProcess {
         cancelledUpTo = mariadbGtids();
         pendingCommits.peek().transactions().forEach(t -> group.world.invariants.onCancelled(this, t));
         commit(false, false);
+        recordUnackedBoundary();
         commitAcknowledged();
+    }
+
+    private void recordUnackedBoundary() {
+        CommitGroup waiting = pendingCommits.peek();
+        int completed = waiting == null
+                ? log.size()
+                : waiting.length() - waiting.transactions().size();
+        unackedBoundary = new UnackedBoundary(completed, completed == 0 ? 0 : log.get(completed - 1), mariadbGtids());
+        boundaryOutdated = false;
+    }
+
+    private String probeUnackedCommits() {
+        if (writable && effectiveRequiredAcks() == 0) {
+            unackedBoundary = null;
+            boundaryOutdated = true;
+        } else if (writable && boundaryOutdated && group.kind == ReplicationProtocol.MARIADB) {
+            recordUnackedBoundary();
+        }
+        UnackedBoundary boundary = unackedBoundary;
+        if (boundary == null) {
+            return "";
+        }
+        int length = boundary.length();
+        boolean reached = log.size() >= length && (length == 0 || log.get(length - 1) == boundary.last());
+        return reached ? boundary.position() : "";
     }
 
     /** See {@link org.haarbiter.agent.engine.Engine#releaseCommits}. */
@@ -1099,6 +1139,7 @@ final class SimServer extends SimProcess {
                 group.world.count("commits-released");
                 cancelledUpTo = mariadbGtids();
                 commit(true, clientsConnected);
+                recordUnackedBoundary();
                 commitAcknowledged();
             }
         }
@@ -1339,6 +1380,11 @@ final class SimServer extends SimProcess {
         if (!group.kind.parse(appliedText()).covers(group.kind.parse(cancelledUpTo))) {
             cancelledUpTo = "";
         }
+        if (unackedBoundary != null
+                && !group.kind.parse(appliedText()).covers(group.kind.parse(unackedBoundary.position()))) {
+            unackedBoundary = null;
+        }
+        boundaryOutdated = true;
         requiredAcks = acks;
         minRequiredAcks = acks;
         commitAcknowledged();
@@ -1397,6 +1443,7 @@ final class SimServer extends SimProcess {
         keepStopped(kept);
         replicatedSinceStart = true;
         cancelledUpTo = "";
+        unackedBoundary = null;
         writable = false;
         disconnectClients();
         disconnectReceiver();
@@ -1583,6 +1630,7 @@ final class SimServer extends SimProcess {
                         waitingMillis(),
                         waitingCommitsText(),
                         cancelledUpTo,
+                        probeUnackedCommits(),
                         replicaConnections()),
                 semiSync,
                 group.kind == ReplicationProtocol.MARIADB && !group.world.config.unattended()

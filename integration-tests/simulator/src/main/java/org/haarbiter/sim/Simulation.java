@@ -53,15 +53,12 @@ public final class Simulation {
         POWER_LOSS(SeedRange.COMBINED.firstSeed, 1),
         /** {@link PlannedStopFaults}. */
         PLANNED_STOPS(10, 40),
-        /**
-         * {@link QueryTimeoutFaults}. Not yet unattended, because of a defect: the minimum position includes the
-         * commits that wait behind a cancelled one, so a crash that removes those needs an operator.
-         */
+        /** {@link QueryTimeoutFaults}. */
         QUERY_TIMEOUTS(12, 20);
 
         /** The faults that need no operator, neither to inject them nor to recover. */
         private static final Set<ExtraFaults> UNATTENDED =
-                EnumSet.of(PROBES, EARLY_DETECTION, ISOLATION, REPLICA_EXITS, BUSY_SERVERS, POWER_LOSS);
+                EnumSet.of(PROBES, EARLY_DETECTION, ISOLATION, REPLICA_EXITS, BUSY_SERVERS, POWER_LOSS, QUERY_TIMEOUTS);
 
         final int firstSeed;
         final int step;

@@ -97,6 +97,28 @@ public abstract class AssumptionContract {
     }
 
     @Test
+    void crashKeepsCancelledCommitAndRemovesOnlyWhatWaitedBehindIt() throws Exception {
+        if (isMysql()) {
+            return;
+        }
+        Write cancelled = servers.insert();
+        String completed = logged();
+        servers.insert();
+        servers.await("the second commit", () -> !covers(completed, logged()));
+        String all = logged();
+        servers.cancelQuery();
+        servers.await("the commit", cancelled::succeeded);
+        servers.await(
+                "its report", () -> covers(servers.probe(PRIMARY).ackStatus().unackedUpTo(), all));
+        servers.crashAndRestart(PRIMARY);
+        assertThat(covers(logged(), completed)).isTrue();
+        assertThat(covers(logged(), all)).isFalse();
+        servers.await(
+                "the report that the rest had not completed",
+                () -> covers(servers.probe(PRIMARY).ackStatus().unackedUpTo(), all));
+    }
+
+    @Test
     void fenceLetsNoWaitingCommitSucceed() throws Exception {
         Write write = servers.insert();
         servers.fencePrimary();

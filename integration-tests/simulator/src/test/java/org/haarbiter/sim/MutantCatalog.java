@@ -763,6 +763,26 @@ final class MutantCatalog {
     /** Mutants that only one seed in thousands catches, or none. A scenario file catches each instead. */
     static final List<Mutant> RARE = List.of(
             scenarioMutant(
+                    "a failover waits for ever for a commit that crash recovery has removed",
+                    master("rules/selection/LosslessProof"),
+                    "&& position.covers(member.received())) {",
+                    "&& position.isEmpty()) {"),
+            scenarioMutant(
+                    "a primary with unsafe settings is trusted to have kept its cancelled commits",
+                    master("rules/selection/LosslessProof"),
+                    "&& !mayHaveLostCommits(group, member)",
+                    ""),
+            scenarioMutant(
+                    "a restored primary is trusted to have kept its cancelled commits",
+                    master("rules/selection/LosslessProof"),
+                    "member.report().ackStatus().unackedUpTo()",
+                    "member.report().ackStatus().cancelledUpTo()"),
+            scenarioMutant(
+                    "a MariaDB primary must return with commits that began to wait before the log required acks",
+                    master("observed/HighWaterMarks"),
+                    "report.requiredAcks() > 0 ?",
+                    "report.requiredAcks() > 1 ?"),
+            scenarioMutant(
                     "a Redis position of an unrelated history is verified by a small high-water mark",
                     master("observed/HighWaterMarks"),
                     " && related",

@@ -405,6 +405,7 @@ public final class SqlObserver implements AutoCloseable {
                         waitingMillis,
                         probe.waitingCommits(),
                         reader.get().cancelledUpTo(),
+                        reader.get().unackedUpTo(),
                         status == null ? ReplicaConnections.UNKNOWN : replicaReader.last()),
                 status != null && (acksRequested ? status.semiSync().replicaEnabled() : status.maySendAcks()),
                 problems,

@@ -51,6 +51,11 @@ public interface StatusReader {
         return "";
     }
 
+    /** See {@link org.haarbiter.common.model.report.AckStatus#unackedUpTo}. */
+    default String unackedUpTo() {
+        return "";
+    }
+
     /** {@link org.haarbiter.agent.engine.ObservedData#lostMillis} of the current server process. */
     default long lostMillis() {
         return -1;

@@ -238,6 +238,7 @@ final class RedisProbe extends RedisServerProbe {
                         0,
                         "",
                         "",
+                        "",
                         info.replicas(maxLagSeconds)),
                 sendsAcks,
                 problems,

@@ -13,6 +13,9 @@ package org.haarbiter.common.model.report;
  *     engines whose commits do not wait
  * @param cancelledUpTo a position that contains every commit that the server has completed without the required acks,
  *     as MariaDB does when a client cancels one; empty if there is none. It is reported until the server is a replica
+ * @param unackedUpTo for a MariaDB primary that has required acks, a position that contains every commit that it has
+ *     completed without one; empty if unknown. It may include commits that were still waiting. After a restart it is
+ *     reported only if the server has all the others, so no client saw the part succeed that the server now lacks
  * @param replicas the connections that may acknowledge
  */
 public record AckStatus(
@@ -21,13 +24,14 @@ public record AckStatus(
         long waitingMillis,
         String waitingCommits,
         String cancelledUpTo,
+        String unackedUpTo,
         ReplicaConnections replicas) {
     /** Nothing is known. */
     public static final AckStatus UNKNOWN = new AckStatus(-1, 0, -1);
 
     /** Creates a value whose connections are unknown. */
     public AckStatus(int syncReplicas, int requiredAcks, long waitingMillis) {
-        this(syncReplicas, requiredAcks, waitingMillis, "", "", ReplicaConnections.UNKNOWN);
+        this(syncReplicas, requiredAcks, waitingMillis, "", "", "", ReplicaConnections.UNKNOWN);
     }
 
     /** True if commits are known to wait for fewer acks than this. */
@@ -39,6 +43,6 @@ public record AckStatus(
     public AckStatus withWaiting(long millis, String commits) {
         return millis == waitingMillis && commits.equals(waitingCommits)
                 ? this
-                : new AckStatus(syncReplicas, requiredAcks, millis, commits, cancelledUpTo, replicas);
+                : new AckStatus(syncReplicas, requiredAcks, millis, commits, cancelledUpTo, unackedUpTo, replicas);
     }
 }

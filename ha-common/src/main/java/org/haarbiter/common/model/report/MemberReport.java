@@ -252,6 +252,7 @@ public record MemberReport(
                 && syncReplicas() == other.syncReplicas()
                 && requiredAcks() == other.requiredAcks()
                 && ackStatus.cancelledUpTo().equals(other.ackStatus.cancelledUpTo())
+                && ackStatus.unackedUpTo().equals(other.ackStatus.unackedUpTo())
                 && ackStatus.replicas().equals(other.ackStatus.replicas())
                 && Objects.equals(data, other.data)
                 && priority == other.priority

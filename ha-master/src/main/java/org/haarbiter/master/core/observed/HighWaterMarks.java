@@ -23,10 +23,18 @@ public final class HighWaterMarks {
      * @param received includes every write that the member was known to have acknowledged. A crash can lose the
      *     unapplied part
      * @param applied the part that survives a crash of a durable server
+     * @param unackedUpTo the reported {@link org.haarbiter.common.model.report.AckStatus#unackedUpTo} if commits waited
+     *     for acks; otherwise empty
      * @param writableEpoch the epoch at which the member was the writable primary; 0 if it was not
      * @param arrivedNanos when the report arrived, on the master's monotonic clock
      */
-    public record Mark(String instance, Position received, Position applied, long writableEpoch, long arrivedNanos) {}
+    public record Mark(
+            String instance,
+            Position received,
+            Position applied,
+            String unackedUpTo,
+            long writableEpoch,
+            long arrivedNanos) {}
 
     private static final class TrackedMember {
         private Mark mark;
@@ -155,6 +163,7 @@ public final class HighWaterMarks {
                 report.instance(),
                 received.comparablePosition(),
                 received.hasPriorPosition() ? received.comparablePosition() : received.applied(),
+                report.requiredAcks() > 0 ? report.ackStatus().unackedUpTo() : "",
                 report.writableEpoch(),
                 received.arrivedNanos());
     }

@@ -59,12 +59,14 @@ public final class CancelledCommitTracker {
      * @param logged the state of the binary log, read after the counter
      * @param waits true if semi-sync is on. Turning it off also completes the waiting commits, but the log records that
      * @param writable true if the server accepts writes
+     * @return true if further commits may have been cancelled
      */
-    public synchronized void update(long count, Supplier<Position> logged, boolean waits, boolean writable) {
+    public synchronized boolean update(long count, Supplier<Position> logged, boolean waits, boolean writable) {
         // A primary may have counted them while no agent ran. FLUSH STATUS resets the counter.
         boolean cancelled = count > 0 && (lastCount == UNKNOWN ? writable : count != lastCount);
         lastCount = count;
-        if (damaged || (cancelled && waits && !fenced)) {
+        boolean record = damaged || (cancelled && waits && !fenced);
+        if (record) {
             damaged = false;
             position = logged.get().toString();
             LOG.warn(
@@ -77,6 +79,7 @@ public final class CancelledCommitTracker {
                 LOG.error("cannot record the cancelled commits in {}: {}", file, ErrorText.of(e));
             }
         }
+        return record;
     }
 
     /** Writes a record that so far exists only in memory, if the disk now allows it. Otherwise the agent's restart would lose it. */

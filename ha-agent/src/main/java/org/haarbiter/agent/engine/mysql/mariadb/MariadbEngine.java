@@ -136,6 +136,7 @@ public final class MariadbEngine extends SqlEngine {
     @Override
     public void storeState() {
         super.storeState();
+        waitingCommits.unackedCommits().store();
         serverIds.store();
     }
 

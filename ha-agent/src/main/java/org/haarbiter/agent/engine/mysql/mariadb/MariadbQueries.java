@@ -151,6 +151,23 @@ final class MariadbQueries {
 
     private MariadbQueries() {}
 
+    /**
+     * True if the binary log has every commit before the boundary. A server that was restored to a time before the
+     * boundary's file creates an empty one of that name, so a transaction must have been logged since the file began.
+     * The query blocks while commits wait for acks.
+     */
+    static Query<Boolean> logReaches(UnackedCommitTracker.Boundary boundary) {
+        String atStart = "BINLOG_GTID_POS(" + SqlLiterals.quote(boundary.file()) + ", 4)";
+        return Query.of("SHOW BINARY LOGS", logs -> {
+                    int row = logs.column("Log_name").indexOf(boundary.file());
+                    return row >= 0 && logs.number(row, "File_size", 0) >= boundary.offset();
+                })
+                .and(
+                        Query.select(atStart, "@@global.gtid_binlog_pos"),
+                        (longEnough, gtids) -> longEnough
+                                && !parse(gtids.text(atStart)).equals(parse(gtids.text("@@global.gtid_binlog_pos"))));
+    }
+
     /** The statement that waits until the applier has reached these GTIDs. Its timeout is no error. */
     static String gtidWaitSql(Position gtids, Duration timeout) {
         return "SELECT MASTER_GTID_WAIT(" + SqlLiterals.quote(gtids.toString()) + ", " + formatSeconds(timeout) + ")";

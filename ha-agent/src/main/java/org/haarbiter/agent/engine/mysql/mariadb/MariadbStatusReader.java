@@ -111,7 +111,7 @@ final class MariadbStatusReader implements StatusReader {
         String countersSql = "SHOW GLOBAL STATUS WHERE Variable_name IN ('Rpl_semi_sync_master_status',"
                 + "'Rpl_semi_sync_master_clients','Rpl_semi_sync_master_wait_sessions','Rpl_semi_sync_master_yes_tx',"
                 + "'Rpl_semi_sync_master_no_times','" + MariadbQueries.UNACKED_COMMITS_COUNTER
-                + "','Binlog_bytes_written',"
+                + "','Binlog_bytes_written','Binlog_snapshot_file','Binlog_snapshot_position',"
                 + "'Rpl_semi_sync_slave_status','Slave_received_heartbeats','Threads_connected',"
                 + "'Connection_errors_max_connections','Uptime','Uptime_since_flush_status')";
         return ReplicationRows.query(MariadbChannelStatus.QUERY.sql(), settingsSql, countersSql)
@@ -123,8 +123,8 @@ final class MariadbStatusReader implements StatusReader {
         MariadbChannelStatus channel = new MariadbChannelStatus(rows.channel());
         QueryResult settings = rows.settings();
         QueryResult counters = rows.counters();
-        waitingCommits.trackCancelledCommits(
-                MariadbQueries.UnackedCommits.of(counters, Objects.requireNonNull(rows.logState())));
+        MariadbQueries.UnackedCommits unacked =
+                MariadbQueries.UnackedCommits.of(counters, Objects.requireNonNull(rows.logState()));
         boolean configured = channel.exists() && !channel.sourceHost().isEmpty() && channel.sourcePort() > 0;
         ReplicaStatus.ReceiverState receiver = ReplicaStatus.ReceiverState.STOPPED;
         boolean applierRunning = configured && channel.applierRunning();
@@ -153,6 +153,11 @@ final class MariadbStatusReader implements StatusReader {
                         || (!suspended
                                 && !driftDetector.wasDisabledExternally(
                                         counters.number("Rpl_semi_sync_master_no_times", -1))));
+        waitingCommits.onStatus(
+                unacked,
+                waitsForAcks,
+                counters.variable("Binlog_snapshot_file"),
+                counters.number("Binlog_snapshot_position", 0));
         return new ReplicaStatus(
                 configured ? new HostPort(channel.sourceHost(), channel.sourcePort()) : null,
                 receiver,
@@ -192,6 +197,9 @@ final class MariadbStatusReader implements StatusReader {
 
     void refreshMetadata(ReconnectingMysqlConnection connection, ServerProcess server, Deadline deadline)
             throws MysqlException {
+        waitingCommits
+                .unackedCommits()
+                .verify(boundary -> connection.run(server, MariadbQueries.logReaches(boundary), deadline));
         purged = connection.run(server, MariadbQueries.PURGED_GTIDS, deadline);
     }
 
@@ -208,6 +216,11 @@ final class MariadbStatusReader implements StatusReader {
     @Override
     public String cancelledUpTo() {
         return waitingCommits.cancelledUpTo();
+    }
+
+    @Override
+    public String unackedUpTo() {
+        return waitingCommits.unackedCommits().position();
     }
 
     @Override

@@ -102,6 +102,7 @@ final class MariadbWaitingCommits {
     private final ExternalChannel externalChannel;
     private final ServerStarter starter;
     private final CancelledCommitTracker cancelledCommits;
+    private final UnackedCommitTracker unackedCommits;
 
     /** True if the last probe or fence found the server in {@linkplain MariadbOfflineMode offline mode}. */
     private volatile boolean offline;
@@ -118,6 +119,7 @@ final class MariadbWaitingCommits {
         this.externalChannel = parts.externalChannel();
         this.starter = parts.starter();
         this.cancelledCommits = new CancelledCommitTracker(settings.rebuild().stateDirectory());
+        this.unackedCommits = new UnackedCommitTracker(settings.rebuild().stateDirectory());
     }
 
     // The state, and the events that change it.
@@ -131,30 +133,54 @@ final class MariadbWaitingCommits {
         return cancelledCommits.position();
     }
 
+    UnackedCommitTracker unackedCommits() {
+        return unackedCommits;
+    }
+
     void onProbe(boolean isOffline) {
         offline = isOffline;
     }
 
-    void trackCancelledCommits(MariadbQueries.UnackedCommits unacked) {
-        cancelledCommits.update(
+    /** Processes a reading of the status, in which the completed commits end at this offset of this binary log. */
+    void onStatus(MariadbQueries.UnackedCommits unacked, boolean waitsForAcks, String logFile, long offset) {
+        boolean cancelled = trackCancelledCommits(unacked);
+        boolean moved = unackedCommits.update(
+                logFile, offset, () -> parse(unacked.logged()), local.isAdopted() && waitsForAcks, unacked.writable());
+        if (cancelled) {
+            // The waiting commits may block the housekeeper.
+            unackedCommits.store();
+        } else if (moved) {
+            housekeeper.wakeUp();
+        }
+    }
+
+    private boolean trackCancelledCommits(MariadbQueries.UnackedCommits unacked) {
+        boolean cancelled = cancelledCommits.update(
                 unacked.count() + stallResolver.agentReplica().acks(),
                 () -> parse(unacked.logged()),
                 local.isAdopted() && unacked.semiSyncEnabled(),
                 unacked.writable());
+        if (cancelled) {
+            unackedCommits.onUnackedCommit();
+        }
+        return cancelled;
     }
 
     void onRestart() {
         cancelledCommits.onRestart();
+        unackedCommits.onRestart();
     }
 
     /** Records that writes are about to be enabled. */
     void onPromoted() {
         cancelledCommits.onPromoted(observer::hasApplied);
+        unackedCommits.onPromoted(observer::hasApplied);
     }
 
     /** Records that the server replicates from a primary that has all its data. */
     void onFollowing() {
         cancelledCommits.clear();
+        unackedCommits.clear();
     }
 
     // Whether commits wait at all.

@@ -19,6 +19,7 @@ import org.haarbiter.agent.engine.mysql.client.SqlDialect;
 import org.haarbiter.agent.engine.mysql.mariadb.CancelledCommitTracker;
 import org.haarbiter.agent.engine.mysql.mariadb.PrivilegedWriteGuard;
 import org.haarbiter.agent.engine.mysql.mariadb.ServerIdReplacer;
+import org.haarbiter.agent.engine.mysql.mariadb.UnackedCommitTracker;
 import org.haarbiter.agent.engine.probe.ServerProbe;
 import org.haarbiter.agent.formats.StateSample;
 import org.haarbiter.agent.formats.StateSample.Growth;
@@ -57,6 +58,20 @@ public final class SqlStateSamples {
                                 .update(1, () -> MariadbGtidSet.parse("0-11-500"), true, true),
                         directory -> assertThat(new CancelledCommitTracker(directory).position())
                                 .isEqualTo("0-11-500")),
+                new StateSample(
+                        "unacked-commits",
+                        Growth.KEYS,
+                        directory -> {
+                            UnackedCommitTracker tracker = new UnackedCommitTracker(directory);
+                            tracker.update("binlog.000007", 4711, () -> MariadbGtidSet.parse("0-11-500"), true, true);
+                            tracker.store();
+                        },
+                        directory -> {
+                            UnackedCommitTracker tracker = new UnackedCommitTracker(directory);
+                            tracker.verify(
+                                    new UnackedCommitTracker.Boundary("binlog.000007", 4711, "0-11-500")::equals);
+                            assertThat(tracker.position()).isEqualTo("0-11-500");
+                        }),
                 new StateSample(
                         "server-id",
                         Growth.KEYS,

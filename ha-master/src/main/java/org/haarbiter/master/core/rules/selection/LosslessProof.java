@@ -131,7 +131,17 @@ public final class LosslessProof {
             boolean relevant = name.equals(group.primary())
                     ? !group.commitsWait()
                     : group.member(name).status() == MembershipStatus.IN_SYNC;
-            if (mark != null && relevant && !position.covers(group.acknowledgedPart(mark.applied()))) {
+            if (mark == null || !relevant) {
+                continue;
+            }
+            // A primary's commits begin to wait before the log records that, and still wait after it records the
+            // opposite.
+            boolean covered = name.equals(group.primary())
+                            && !mark.unackedUpTo().isEmpty()
+                    ? withRolledBackCommits(group, position, all)
+                            .covers(group.acknowledgedPart(group.protocol().parse(mark.unackedUpTo())))
+                    : position.covers(group.acknowledgedPart(mark.applied()));
+            if (!covered) {
                 return false;
             }
         }
@@ -238,8 +248,25 @@ public final class LosslessProof {
                 .stream()
                         .filter(lastReport -> coversLostWrites(group, lastReport.received(), all)
                                 && coversAbsentReplicas(snapshot, lastReport.received())
-                                && lastReport.received().covers(group.parsedMinPosition()))
+                                && withRolledBackCommits(group, lastReport.received(), all)
+                                        .covers(group.parsedMinPosition()))
                         .toList();
+    }
+
+    /**
+     * The position, and the waiting commits that the primary's crash recovery has removed, if the position has the rest
+     * of that primary's data. No client saw those commits succeed, but MariaDB's positions include them.
+     */
+    private static Position withRolledBackCommits(Group group, Position position, List<ReceivedReport> all) {
+        for (ReceivedReport member : all) {
+            if (member.report().member().equals(group.primary())
+                    && !mayHaveLostCommits(group, member)
+                    && position.covers(member.received())) {
+                return position.union(
+                        group.protocol().parse(member.report().ackStatus().unackedUpTo()));
+            }
+        }
+        return position;
     }
 
     /** True if the position has the writes that the replicas which are not back were last seen to apply. */
